@@ -7,29 +7,29 @@ import fs from 'node:fs';
 import process from 'node:process';
 import { Argument, Command, Option } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/protocol.ts';
+import { CONFIG_DEFAULT } from '../config/default-config.ts';
 import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
 import { suggestSpelling } from '../config/spelling.ts';
 import { printableLines } from '../core/printable.ts';
+import {
+  addConnectionOptions,
+  type ConnectionOptions,
+  serverOption,
+} from '../management/connection/connection-options.ts';
+import { packageVersion } from '../management/package-files.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { addBackupCommands } from './backup/backup-options.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardCommandOptions } from './board/board-command.ts';
 import { addCertsCommand } from './certs/certs-options.ts';
 import { addConfigArgument, addConfigOption, chooseConfig } from './common/config-option.ts';
-import { CONFIG_DEFAULT } from './common/default-config.ts';
 import { durationOption, durationParser } from './common/duration.ts';
 import { wholeNumber } from './common/whole-number.ts';
 import { addConfigCommands } from './config/config-options.ts';
-import {
-  addConnectionOptions,
-  type ConnectionOptions,
-  serverOption,
-} from './connection/connection-options.ts';
 import type { DoctorOptions } from './doctor/doctor-command.ts';
 import { addLabCommands } from './lab/lab-options.ts';
 import { addMembersCommand } from './members/members-options.ts';
 import type { MqttOptions } from './mqtt/mqtt-command.ts';
-import { packageVersion } from './package-files.ts';
 import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
 import { addRecoverCommand } from './recover/recover-options.ts';
 import { addRestartCommand } from './restart/restart-options.ts';

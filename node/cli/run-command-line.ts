@@ -1,9 +1,9 @@
 /** Parses the arguments of `picket`, runs the subcommand and sets the exit code. */
 import process from 'node:process';
 import { CommanderError } from 'commander';
+import { picketInvocation } from '../management/command/invocation.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { createProgram } from './command-line.ts';
-import { picketInvocation } from './invocation.ts';
 import { normalizeArguments } from './pasted-options.ts';
 
 export async function runCommandLine(words: readonly string[]): Promise<void> {

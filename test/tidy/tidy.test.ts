@@ -105,19 +105,26 @@ function forbiddenImports({ name, text }: SourceFile): string[] {
   });
 }
 
-/** Returns one import cycle among the files, type-only imports included, or an empty list. */
-function importCycle(files: readonly SourceFile[]): string[] {
-  const texts = new Map(files.map(({ name, text }) => [name, text]));
+/**
+ * Returns one import cycle, type-only imports included, or an empty list. `unitOf` maps a file to
+ * the unit that it counts as, such as its folder.
+ */
+function importCycle(files: readonly SourceFile[], unitOf = (file: string) => file): string[] {
+  const imports = new Map<string, string[]>();
+  for (const { name, text } of files) {
+    const unit = unitOf(name);
+    const targets = importsOf(text).map((it) => path.posix.join(path.posix.dirname(name), it));
+    const others = targets.map(unitOf).filter((it) => it !== unit);
+    imports.set(unit, [...(imports.get(unit) ?? []), ...others]);
+  }
   const checked = new Set<string>();
-  const visit = (name: string, trail: readonly string[]): string[] => {
-    if (trail.includes(name)) return trail.slice(trail.indexOf(name));
-    if (checked.has(name)) return [];
-    checked.add(name);
-    return importsOf(texts.get(name) ?? '').flatMap((from) =>
-      visit(path.posix.join(path.posix.dirname(name), from), [...trail, name]),
-    );
+  const visit = (unit: string, trail: readonly string[]): string[] => {
+    if (trail.includes(unit)) return trail.slice(trail.indexOf(unit));
+    if (checked.has(unit)) return [];
+    checked.add(unit);
+    return (imports.get(unit) ?? []).flatMap((it) => visit(it, [...trail, unit]));
   };
-  return files.map(({ name }) => visit(name, [])).find((cycle) => cycle.length > 0) ?? [];
+  return [...imports.keys()].map((it) => visit(it, [])).find((cycle) => cycle.length > 0) ?? [];
 }
 
 /** Whether the file starts with a comment. */
@@ -199,6 +206,17 @@ describe('imports', () => {
     const importing = (name: string, from: string) => ({ name, text: `import '${from}';` });
     const files = [importing('a', './b'), importing('b', './c'), importing('c', './b')];
     assert.deepEqual(importCycle(files), ['b', 'c']);
+  });
+
+  it('form no cycle among the folders of the commands, or of the layer below them', () => {
+    const folderOf = (file: string) => /^node\/(cli|management)\/[^/]+/.exec(file)?.[0] ?? file;
+    assert.deepEqual(importCycle(program, folderOf), []);
+    const files = [
+      { name: 'node/cli/a/x.ts', text: "import '../b/x.ts';" },
+      { name: 'node/cli/b/y.ts', text: "import '../a/y.ts';" },
+    ];
+    assert.deepEqual(importCycle(files), []);
+    assert.deepEqual(importCycle(files, folderOf), ['node/cli/a', 'node/cli/b']);
   });
 
   it('are checked by a rule that can fail', () => {

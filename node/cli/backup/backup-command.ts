@@ -8,6 +8,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type BackupSummary, verifyBackup } from '../../apache/backup-file.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { formatVolatileStorage } from '../../core/boards/board-format.ts';
 import { printable } from '../../core/printable.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
@@ -16,25 +17,24 @@ import { attempt } from '../../formats/optional-files.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
 import type { DataDirs } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
-import { resolvePicketDirectories } from '../../offline/config-directories.ts';
-import { peekEnsembleId } from '../../replica/ensemble-file.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import type { Progress } from '../common/progress.ts';
-import { notify, warn } from '../common/report.ts';
-import { runTool } from '../common/tool-errors.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { findExpired, listBackups } from './backup-names.ts';
-import { type BackupSource, UnavailableError } from './backup-source.ts';
-import { describeBackup } from './backup-text.ts';
 import {
   ELSEWHERE_REMEDY,
   enableTimer,
   planSettings,
   SKIPPED_MARKER,
   writeSettings,
-} from './backup-timer.ts';
+} from '../../management/board/backup-timer.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import type { Progress } from '../../management/command/progress.ts';
+import { notify, warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolvePicketDirectories } from '../../offline/config-directories.ts';
+import { peekEnsembleId } from '../../replica/ensemble-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { findExpired, listBackups } from './backup-names.ts';
+import { type BackupSource, UnavailableError } from './backup-source.ts';
+import { describeBackup } from './backup-text.ts';
 import { Destination, NoSpaceError } from './destination.ts';
 import { LocalSource } from './local-source.ts';
 import { UnfinishedFile } from './unfinished-file.ts';

@@ -1,12 +1,12 @@
 /** Defines `picket backup` and `picket restore`. */
 
 import { type Command, Option } from 'commander';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { EPOCH_MAX } from '../../core/zxid.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
+import { connectionOptions } from '../../management/connection/connection-options.ts';
 import { durationOption } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
-import { connectionOptions } from '../connection/connection-options.ts';
 import type { BackupOptions } from './backup-command.ts';
 import type { RestoreOptions } from './restore-command.ts';
 

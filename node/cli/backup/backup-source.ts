@@ -1,6 +1,7 @@
 /** The interface between `picket backup` and its transports: the local socket and HTTP. */
+
+import { CommandError } from '../../management/command/command-error.ts';
 import type { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
 
 /** Both methods may throw, which ends the download. */
 export interface BackupSink {

@@ -4,10 +4,10 @@ import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { findDeviceNumber } from '../../log/file-system.ts';
 import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import { DEFAULT_DIRECTORY } from '../../management/board/backup-timer.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
 import { BACKUP_SUFFIX } from './backup-names.ts';
-import { DEFAULT_DIRECTORY } from './backup-timer.ts';
 
 const MIB = 1024 * 1024;
 /** Enough free space for a server's journal to grow by two segments of the largest size. */

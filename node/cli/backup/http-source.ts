@@ -2,13 +2,13 @@
 import http, { type IncomingMessage } from 'node:http';
 import { connectTls, type TlsOptions } from '../../client/tls-socket.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { readLoginFile } from '../../management/connection/client-logins.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolveClientTls } from '../../management/connection/target.ts';
 import { connectTcp } from '../../names/resolver.ts';
 import { isLoopback } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { readLoginFile } from '../connection/client-logins.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveClientTls } from '../connection/target.ts';
 import {
   type BackupSink,
   type BackupSource,

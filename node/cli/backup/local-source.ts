@@ -2,6 +2,7 @@
 import net from 'node:net';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import {
   type BackupReply,
   type BackupRequest,
@@ -10,7 +11,6 @@ import {
 import type { PingMessage } from '../../net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
 import {
   type BackupSink,
   type BackupSource,

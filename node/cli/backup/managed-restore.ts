@@ -5,6 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BackupSummary } from '../../apache/backup-file.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
@@ -14,17 +15,25 @@ import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { writeEdit } from '../../management/board/config-editor.ts';
+import {
+  describeHold,
+  lockHoldMs,
+  SURVEY_INTERVAL_MS,
+  startOwnServer,
+  stopOwnServer,
+  whileLocked,
+} from '../../management/board/managed-server.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { print } from '../../management/command/report.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import { readFormerData } from '../../offline/former-data.ts';
 import { unlessUnreadable } from '../../offline/picket-data.ts';
 import { predictStart } from '../../offline/start-prediction.ts';
 import { peekEnsembleId, readOrigin } from '../../replica/ensemble-file.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { writeEdit } from '../common/config-editor.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { boardAccessOf } from '../connection/board-access.ts';
-import { resolveCommandTarget, type Target } from '../connection/target.ts';
 import {
   applyToData,
   areMembersInJournal,
@@ -37,14 +46,6 @@ import { planEdits, validateEdits } from '../recover/config-edit.ts';
 import { asOwnerOf } from '../recover/data-owner.ts';
 import { membersOf, planJoin, type RecoveryPlan } from '../recover/decision.ts';
 import {
-  describeHold,
-  lockHoldMs,
-  SURVEY_INTERVAL_MS,
-  startOwnServer,
-  stopOwnServer,
-  whileLocked,
-} from '../recover/managed-server.ts';
-import {
   damagedSurvivor,
   type KnownMembers,
   locateKnownMembers,
@@ -53,7 +54,6 @@ import {
   readLocalSurvivor,
   type Survivor,
 } from '../recover/survey.ts';
-import { print } from '../setup/setup-run.ts';
 import { type RestoreNote, readNote, removeNote, writeNote } from './restore-note.ts';
 import {
   chooseFounders,

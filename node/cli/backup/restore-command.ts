@@ -29,22 +29,22 @@ import { StorageError } from '../../log/errors.ts';
 import { MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
-import { isFile } from '../../offline/config-directories.ts';
-import { readFormerData } from '../../offline/former-data.ts';
-import { predictStartAfter } from '../../offline/start-prediction.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import type { Progress } from '../common/progress.ts';
-import { warn } from '../common/report.ts';
-import { explainDenial } from '../common/sudo-advice.ts';
-import { runTool } from '../common/tool-errors.ts';
 import {
   describeHold,
   lockHoldMs,
   startOwnServer,
   stopOwnServer,
   whileLocked,
-} from '../recover/managed-server.ts';
+} from '../../management/board/managed-server.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import type { Progress } from '../../management/command/progress.ts';
+import { warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { isFile } from '../../offline/config-directories.ts';
+import { readFormerData } from '../../offline/former-data.ts';
+import { predictStartAfter } from '../../offline/start-prediction.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { explainDenial } from '../common/sudo-advice.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';

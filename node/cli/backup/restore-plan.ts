@@ -22,9 +22,9 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { parseVoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid, type Zxid } from '../../core/zxid.ts';
+import { isSameAddress } from '../../management/board/addresses.ts';
 import type { RecoveryPlan } from '../recover/decision.ts';
 import type { KnownMembers, Responses, Survivor } from '../recover/survey.ts';
-import { isSameAddress } from '../setup/addresses.ts';
 import type { RestoreNote } from './restore-note.ts';
 
 /** The backup's members, if this board has lost or missed them and its zoo.cfg is no newer. */

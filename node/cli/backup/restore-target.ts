@@ -13,13 +13,13 @@ import {
   RecoveryUnfinishedError,
 } from '../../log/errors.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { listInterfaces } from '../../names/interfaces.ts';
 import type { LookupError } from '../../names/lookup-error.ts';
 import { expectStopped, readMembersInForce } from '../../offline/picket-data.ts';
 import { isLinkOrMount, lockAndSetAside } from '../../offline/set-aside.ts';
 import { type InitialState, writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */

@@ -6,13 +6,13 @@
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { picketInvocation } from '../../management/command/invocation.ts';
+import { notify, runCommand } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify, runCommand } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveCommandTarget, type Target } from '../connection/target.ts';
-import { picketInvocation } from '../invocation.ts';
 import { queryRefusalReason } from '../refusal-reason.ts';
 import {
   findCaveat,

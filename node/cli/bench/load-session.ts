@@ -15,7 +15,7 @@ import { FrameParser } from '../../jute/frame-parser.ts';
 import { encodeRequestFrame } from '../../jute/requests.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import { Xid } from '../../jute/xids.ts';
-import { LOGIN_HINT } from '../connection/login-hint.ts';
+import { LOGIN_HINT } from '../../management/connection/login-hint.ts';
 import { LoadSocket } from './load-socket.ts';
 
 const REPLY_BYTES_MAX = 16 * 1024 * 1024;

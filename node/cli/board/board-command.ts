@@ -9,17 +9,17 @@ import { readHardwareInfo } from '../../../firmware-host/host/sensors/read-facts
 import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify, runCommand } from '../../management/command/report.ts';
 import { clearBoardFaults, type Fault } from '../../runtime/board/fault-store.ts';
 import { overrideHint } from '../../runtime/board/rejoin-backoff.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { notify, runCommand } from '../common/report.ts';
 import { inspectBoard } from './board-inspection.ts';
 import { formatBoardReport } from './board-text.ts';
 

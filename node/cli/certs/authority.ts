@@ -4,7 +4,7 @@
  * issues the certificates. The public file lists the trusted generations, newest first.
  */
 import type { X509Certificate } from 'node:crypto';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import {
   type CertsDirectory,
   PRIVATE_FOLDER,

@@ -11,9 +11,9 @@ import { isExpiring } from '../../core/certificate-expiry.ts';
 import { printable } from '../../core/printable.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { runCommand, warn } from '../../management/command/report.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { runCommand, warn } from '../common/report.ts';
 import { Authority } from './authority.ts';
 import {
   type CertsReport,

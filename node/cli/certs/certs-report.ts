@@ -2,8 +2,8 @@
 import type { X509Certificate } from 'node:crypto';
 import { escapePropertyValue } from '../../formats/property-value.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { displayPath, picketInvocation } from '../../management/command/invocation.ts';
 import { formatTable } from '../common/table-lines.ts';
-import { displayPath, picketInvocation } from '../invocation.ts';
 import {
   BUNDLE_FILE,
   type CertsDirectory,

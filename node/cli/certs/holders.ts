@@ -3,7 +3,7 @@ import type { X509Certificate } from 'node:crypto';
 import { ConfigError } from '../../config/config-error.ts';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { isMembershipKey } from '../../config/membership.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import {
   type CertsDirectory,
   keyStoreFile,

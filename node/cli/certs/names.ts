@@ -1,7 +1,7 @@
 /** Validates the names of certificates, and derives the hosts that a board's certificate lists. */
 import net from 'node:net';
 import { domainToASCII } from 'node:url';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 
 /** X.509's limit for a common name. */
 const NAME_BYTES_MAX = 64;

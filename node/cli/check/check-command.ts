@@ -18,19 +18,22 @@ import {
 } from '../../core/boards/domains.ts';
 import { printable } from '../../core/printable.ts';
 import { findDeviceNumber } from '../../log/file-system.ts';
+import { checkData, checkStart } from '../../management/checks/data-findings.ts';
+import { exposureLines, listExposures } from '../../management/checks/exposures.ts';
+import {
+  checkReconfigAccess,
+  checkStoredMembers,
+} from '../../management/checks/member-findings.ts';
+import { checkPortNumbers, probePorts } from '../../management/checks/port-findings.ts';
+import { checkStores } from '../../management/checks/store-findings.ts';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
 import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
-import { withPicketInvocation } from '../invocation.ts';
 import { findServerByConfig } from '../storage/running-server.ts';
-import { checkData, checkStart } from './data-findings.ts';
-import { exposureLines, listExposures } from './exposures.ts';
 import { checkRunningKey, checkSuperLogin } from './key-findings.ts';
-import { checkReconfigAccess, checkStoredMembers } from './member-findings.ts';
-import { checkPortNumbers, probePorts } from './port-findings.ts';
 import { powerWarnings } from './power-warnings.ts';
-import { checkStores } from './store-findings.ts';
 
 const WHITELIST_KEY = '4lw.commands.whitelist';
 const NO_CLUSTER_KEY_NOTE =

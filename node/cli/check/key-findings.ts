@@ -15,10 +15,10 @@ import {
 } from '../../config/secret-file.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { attempt } from '../../formats/optional-files.ts';
-import { CommandError } from '../common/command-error.ts';
-import { boardAccessOf } from '../connection/board-access.ts';
-import { secretFileOf } from '../connection/client-logins.ts';
-import { resolveTarget } from '../connection/target.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import { secretFileOf } from '../../management/connection/client-logins.ts';
+import { resolveTarget } from '../../management/connection/target.ts';
 
 const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 

@@ -10,8 +10,8 @@ import { Findings, Settings } from '../../config/settings.ts';
 import { readTextFile } from '../../config/text-file.ts';
 import { printable } from '../../core/printable.ts';
 import { statOf } from '../../formats/optional-files.ts';
+import { runCommand } from '../../management/command/report.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { runCommand } from '../common/report.ts';
 
 /** The first word is the file, unless it is a key. After --config, only a path counts as a file. */
 export function splitArguments(

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import process from 'node:process';
 import type { Command } from 'commander';
-import { CONFIG_DEFAULT } from './default-config.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 
 /** The commands that read a server's data. `check` reports a denial itself, also as JSON. */
 const DATA_READERS = 'await-space doctor members recover set-aside export dump verify wear';

@@ -4,7 +4,7 @@ import process from 'node:process';
 import readline from 'node:readline';
 import { Writable } from 'node:stream';
 import { decodeText, readTextFile, TextFileError } from '../../config/text-file.ts';
-import { CommandError } from './command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 
 const INPUT_BYTES_MAX = 4096;
 

@@ -10,7 +10,7 @@ import { readTextFile } from '../../config/text-file.ts';
 import { attempt, listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { accessErrorCode } from '../../log/denied-access.ts';
 import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
-import { listInputFiles } from '../check/input-files.ts';
+import { listInputFiles } from '../../management/checks/input-files.ts';
 
 /**
  * `location` is a zoo.cfg, a dataDir or a data file. Returns undefined if this user has access, or

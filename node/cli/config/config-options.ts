@@ -1,6 +1,6 @@
 /** Defines `picket config set`, `unset` and `list`. */
 import type { Command } from 'commander';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { addRestartOptions, type RestartFlags } from '../restart/restart-options.ts';
 import type { ListOptions } from './list-command.ts';
 

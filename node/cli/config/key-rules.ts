@@ -4,7 +4,7 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { Findings, Settings } from '../../config/settings.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { adoptSharedKeys } from '../setup/shared-keys.ts';
 
 type Procedure = readonly [

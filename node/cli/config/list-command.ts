@@ -5,12 +5,12 @@ import { isCompared, SECRET_FILE_KEY } from '../../config/line-prints.ts';
 import { PLAYBOOK_BLOCK, readConfig, readConfigText } from '../../config/load-config.ts';
 import { printable } from '../../core/printable.ts';
 import { attempt } from '../../formats/optional-files.ts';
+import { describeUnfinished } from '../../management/board/undo-file.ts';
+import { warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { warn } from '../common/report.ts';
-import { runTool } from '../common/tool-errors.ts';
 import { describeOthers, type RunningServer, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret, showKey } from './key-rules.ts';
-import { describeUnfinished } from './undo-file.ts';
 
 /** Servers on one machine each need their own. */
 const PER_SERVER_KEY = /(port|jaasFile|Store\.location)$/i;

@@ -9,9 +9,9 @@ import { decodeText, readTextFile } from '../../config/text-file.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
-import { secretFileOf } from '../connection/client-logins.ts';
-import type { LocalBoard } from '../setup/local-board.ts';
-import { readUndo } from './undo-file.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { readUndo } from '../../management/board/undo-file.ts';
+import { secretFileOf } from '../../management/connection/client-logins.ts';
 
 /** Returns the name of the file. */
 export function storeSecret(board: LocalBoard, key: string, secret: string): string {

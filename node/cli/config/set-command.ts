@@ -11,21 +11,28 @@ import { isServingRole } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
-import { CommandError } from '../common/command-error.ts';
-import { writeEdit } from '../common/config-editor.ts';
+import { writeEdit } from '../../management/board/config-editor.ts';
+import type { LocalBoard, Values } from '../../management/board/local-board.ts';
+import { isRunning } from '../../management/board/services.ts';
+import {
+  forgetUndo,
+  isUnfinished,
+  readUndo,
+  undo,
+  writeWithUndo,
+} from '../../management/board/undo-file.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { poll } from '../../management/command/poll.ts';
+import { print, warn } from '../../management/command/report.ts';
+import { queryOwnServer } from '../../management/members/ensemble-state.ts';
 import { readPassword } from '../common/password-input.ts';
-import { warn } from '../common/report.ts';
 import type { RestartFlags } from '../restart/restart-options.ts';
 import { type RestartOutcome, safeRestart } from '../restart/safe-restart.ts';
-import { queryOwnServer } from '../setup/ensemble-state.ts';
-import type { LocalBoard, Values } from '../setup/local-board.ts';
-import { isRunning } from '../setup/services.ts';
-import { poll, print, runSetup } from '../setup/setup-run.ts';
+import { runSetup } from '../setup/setup-run.ts';
 import { comparerOf, describeOthers, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret, keyOf } from './key-rules.ts';
 import { removeUnusedSecrets, storeSecret } from './secret-values.ts';
 import { setLines } from './set-lines.ts';
-import { forgetUndo, isUnfinished, readUndo, undo, writeWithUndo } from './undo-file.ts';
 import { isPathKey, validate } from './validation.ts';
 
 /** The bridge's first attempt to connect normally ends within this time. */

@@ -2,7 +2,7 @@
 import { parseProperties } from '../../config/properties.ts';
 import { decodeText } from '../../config/text-file.ts';
 import { escapePropertyValue } from '../../formats/property-value.ts';
-import type { Values } from '../setup/local-board.ts';
+import type { Values } from '../../management/board/local-board.ts';
 import { keyOf } from './key-rules.ts';
 
 /** A value takes the place of its key's last line, and the key's other lines are deleted. */

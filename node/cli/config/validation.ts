@@ -2,12 +2,16 @@
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import type { ConfigProblem } from '../../config/config-error.ts';
 import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
-import { checkReconfigAccess } from '../check/member-findings.ts';
-import { checkPortNumbers, listLocalPorts, probePorts } from '../check/port-findings.ts';
-import { checkStores } from '../check/store-findings.ts';
-import { CommandError } from '../common/command-error.ts';
+import type { LocalBoard, Values } from '../../management/board/local-board.ts';
+import { checkReconfigAccess } from '../../management/checks/member-findings.ts';
+import {
+  checkPortNumbers,
+  listLocalPorts,
+  probePorts,
+} from '../../management/checks/port-findings.ts';
+import { checkStores } from '../../management/checks/store-findings.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
-import type { LocalBoard, Values } from '../setup/local-board.ts';
 import { keyOf } from './key-rules.ts';
 
 const WHITELIST_KEY = '4lw.commands.whitelist';

@@ -7,10 +7,10 @@ import { listOrEmpty } from '../../formats/optional-files.ts';
 import { segmentSeq } from '../../log/journal/segment-header.ts';
 import { journalDirectoryOf } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
+import { runCommand } from '../../management/command/report.ts';
 import { RamFile } from '../../runtime/board/fault-store.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { findShortage, fullDiskMarkerOf } from '../../server/free-space.ts';
-import { runCommand } from '../common/report.ts';
 
 const POLL_MS = 2000;
 /** Testing a quota changes the file system's metadata. */

@@ -7,7 +7,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { type BoardFacts, parseBoardFacts } from '../../core/boards/board-facts.ts';
-import { MAIN_FILE } from '../package-files.ts';
+import { MAIN_FILE } from '../../management/package-files.ts';
 
 /** Listing the disks hangs while a network file system is unreachable. */
 const TIMEOUT_MS = 120_000;

@@ -9,14 +9,14 @@ import { errorMessage } from '../../core/system-error.ts';
 import { directoryBytes } from '../../log/file-system.ts';
 import { largeRecordBytes } from '../../log/journal/journal.ts';
 import { type DataDirs, snapshotDirectoryOf } from '../../log/layout.ts';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
 import { serve } from '../../server/serve.ts';
 import { reportFailedStart } from '../../server/shutdown.ts';
-import { withPicketInvocation } from '../invocation.ts';
-import { packageVersion } from '../package-files.ts';
 import { setUpDaemon } from './daemon.ts';
 import { keepHeapSmall } from './small-heap.ts';
 

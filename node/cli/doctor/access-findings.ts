@@ -23,11 +23,16 @@ import {
   snapshotDirectoryOf,
   VOTERS_FILE_NAME,
 } from '../../log/layout.ts';
-import { isWorldReadable, listExposures } from '../check/exposures.ts';
-import { listInputFiles } from '../check/input-files.ts';
-import { CommandError } from '../common/command-error.ts';
+import {
+  type LocalServer,
+  nameOfUser,
+  outputOf,
+  type ServerUser,
+} from '../../management/board/local-server.ts';
+import { isWorldReadable, listExposures } from '../../management/checks/exposures.ts';
+import { listInputFiles } from '../../management/checks/input-files.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { type Finding, type Findings, finding } from './finding.ts';
-import { type LocalServer, nameOfUser, outputOf, type ServerUser } from './local-server.ts';
 
 type AccessCheck = readonly [file: string, mode: number];
 

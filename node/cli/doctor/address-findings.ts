@@ -3,6 +3,9 @@ import net from 'node:net';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { readOrEmpty } from '../../formats/optional-files.ts';
+import type { LocalServer } from '../../management/board/local-server.ts';
+import { listConnectedAddresses } from '../../management/board/processes.ts';
+import { type Member, type Survey, viewOf } from '../../management/members/survey.ts';
 import { findInHostsFile } from '../../names/hosts-file.ts';
 import { findAddressesNear } from '../../names/interfaces.ts';
 import { isMdnsName, queryMdns } from '../../names/mdns.ts';
@@ -18,10 +21,7 @@ import {
   listCallers,
 } from '../../server/renamed-boards.ts';
 import { type Finding, finding } from './finding.ts';
-import type { LocalServer } from './local-server.ts';
 import { isSilent } from './network-findings.ts';
-import { listConnectedAddresses } from './processes.ts';
-import { type Member, type Survey, viewOf } from './survey.ts';
 
 export interface StaleEntry {
   readonly host: string;

@@ -16,13 +16,18 @@ import { serversOf, versionOf } from '../../ensemble/reported-members.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import type { LocalServer } from '../../management/board/local-server.ts';
+import { reportedDomains } from '../../management/members/change-plan.ts';
+import {
+  type Contact,
+  isEnsembleHealthy,
+  lookUp,
+  type Survey,
+} from '../../management/members/survey.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { explainSplitBrain } from '../../runtime/data-advice.ts';
-import { reportedDomains } from '../members/change-plan.ts';
-import { packageVersion } from '../package-files.ts';
 import { type Findings, finding } from './finding.ts';
-import type { LocalServer } from './local-server.ts';
-import { type Contact, isEnsembleHealthy, lookUp, type Survey } from './survey.ts';
 
 /** One value for each server that reported it. */
 type Values = ReadonlyMap<number, string>;

@@ -2,17 +2,17 @@
 import fs from 'node:fs';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
-import { type BackupTimes, readLastBackup } from '../../server/last-backup.ts';
-import { listBackups } from '../backup/backup-names.ts';
 import {
   DEFAULT_DIRECTORY,
   ELSEWHERE_REMEDY,
   hasDefaultSettings,
   SKIPPED_MARKER,
-} from '../backup/backup-timer.ts';
+} from '../../management/board/backup-timer.ts';
+import type { LocalServer } from '../../management/board/local-server.ts';
+import type { Survey } from '../../management/members/survey.ts';
+import { type BackupTimes, readLastBackup } from '../../server/last-backup.ts';
+import { listBackups } from '../backup/backup-names.ts';
 import { type Findings, finding } from './finding.ts';
-import type { LocalServer } from './local-server.ts';
-import type { Survey } from './survey.ts';
 
 /** The same limit as in the alert PicketBackupOld. */
 const AGE_MS_MAX = 2 * 86_400_000;

@@ -25,12 +25,12 @@ import {
   snapshotDirectoryOf,
   VOTERS_FILE_NAME,
 } from '../../log/layout.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { hasResponded, QUERY_TIMEOUT_MS, type Survey } from '../../management/members/survey.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
-import { CommandError } from '../common/command-error.ts';
 import type { Examination } from './examination.ts';
 import type { Finding } from './finding.ts';
 import { reportLines } from './report-text.ts';
-import { hasResponded, QUERY_TIMEOUT_MS, type Survey } from './survey.ts';
 import { packTar } from './tar.ts';
 
 const HIDDEN = '(hidden)';

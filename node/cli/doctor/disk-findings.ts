@@ -10,13 +10,13 @@ import { accessErrorCode } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import { journalDirectoryOf, MY_ID_FILE_NAME, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import type { LocalServer } from '../../management/board/local-server.ts';
+import { REPAIR_NOTE } from '../../management/checks/data-findings.ts';
 import { Quarantine } from '../../replica/quarantine.ts';
 import { isDamage, refuseRepair } from '../../replica/repair/damage-survey.ts';
 import { readVoters } from '../../replica/voters-file.ts';
-import { REPAIR_NOTE } from '../check/data-findings.ts';
 import { verifyData } from '../log/verify.ts';
 import { type Findings, finding } from './finding.ts';
-import type { LocalServer } from './local-server.ts';
 
 /** The free space that even a small tree needs: see docs/reference/storage.md. */
 const FREE_BYTES_MIN = 100e6;

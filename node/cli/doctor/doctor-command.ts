@@ -3,9 +3,9 @@
  * prints findings with remedies. It must never disturb a serving ensemble or change its files.
  */
 import process from 'node:process';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
+import { notify, runCommand } from '../../management/command/report.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { notify, runCommand } from '../common/report.ts';
-import { withPicketInvocation } from '../invocation.ts';
 import { bundleFileName, writeBundle } from './bundle.ts';
 import { type ExaminationOptions, examine } from './examination.ts';
 import { reportLines } from './report-text.ts';

@@ -8,12 +8,18 @@ import { errorCode, errorMessage } from '../../core/system-error.ts';
 import type { TimeoutStatus } from '../../core/zab/heartbeats.ts';
 import type { PortState } from '../../ensemble/probe-port.ts';
 import { StorageError } from '../../log/errors.ts';
+import {
+  findLocalServer,
+  type LocalServer,
+  outputOf,
+} from '../../management/board/local-server.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolveTarget } from '../../management/connection/target.ts';
+import { boardOf, type Survey, surveyEnsemble } from '../../management/members/survey.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { checkConfig } from '../check/check-command.ts';
-import { CommandError } from '../common/command-error.ts';
-import { boardAccessOf } from '../connection/board-access.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTarget } from '../connection/target.ts';
-import { packageVersion } from '../package-files.ts';
 import { accessFindings, readableFindings } from './access-findings.ts';
 import { examineAddresses } from './address-findings.ts';
 import {
@@ -31,7 +37,6 @@ import { dataFindings, diskFindings } from './disk-findings.ts';
 import { type Finding, type FindingCode, type Findings, finding, rankFindings } from './finding.ts';
 import { firewallFindings } from './firewall-findings.ts';
 import { type FlushResult, flushFindings, testFlushes } from './flush-test.ts';
-import { findLocalServer, type LocalServer, outputOf } from './local-server.ts';
 import { idFindings, mtuFindings, nameFindings, reachabilityFindings } from './network-findings.ts';
 import { separateNewcomers } from './newcomers.ts';
 import {
@@ -41,7 +46,6 @@ import {
   reportedFindings,
   treeFindings,
 } from './server-findings.ts';
-import { boardOf, type Survey, surveyEnsemble } from './survey.ts';
 import { wifiFindings } from './wifi-findings.ts';
 
 export interface ExaminationOptions extends ConnectionOptions {

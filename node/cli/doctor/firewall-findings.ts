@@ -4,9 +4,10 @@
  * established connections hide the problem until the next election. Rules are matched
  * individually, not evaluated as a chain.
  */
+
+import type { LocalServer } from '../../management/board/local-server.ts';
+import { isEnsembleHealthy, type Survey } from '../../management/members/survey.ts';
 import { type Findings, finding } from './finding.ts';
-import type { LocalServer } from './local-server.ts';
-import { isEnsembleHealthy, type Survey } from './survey.ts';
 
 const DENIES = /-j (DROP|REJECT)\b|\b(drop|reject)\b/;
 const ACCEPTS = /-j ACCEPT\b|\baccept\b/;

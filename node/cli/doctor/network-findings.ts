@@ -5,10 +5,7 @@ import type { Endpoint } from '../../client/transport.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
-import { isLoopback } from '../../net/names.ts';
-import { formatIdConflict } from '../../net/peer/election-identity.ts';
-import { type Findings, finding } from './finding.ts';
-import type { LocalServer } from './local-server.ts';
+import type { LocalServer } from '../../management/board/local-server.ts';
 import {
   boardOf,
   hasResponded,
@@ -17,7 +14,10 @@ import {
   QUERY_TIMEOUT_MS,
   type Survey,
   viewOf,
-} from './survey.ts';
+} from '../../management/members/survey.ts';
+import { isLoopback } from '../../net/names.ts';
+import { formatIdConflict } from '../../net/peer/election-identity.ts';
+import { type Findings, finding } from './finding.ts';
 
 const CLONE_REMEDY =
   "write that board's own id into its myid file. If its card is a clone, also run " +

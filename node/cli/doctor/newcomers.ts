@@ -8,12 +8,12 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { explainOutsider, isStoppedOldCopy, listsAddress } from '../../ensemble/outsiders.ts';
 import { versionOf } from '../../ensemble/reported-members.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import type { LocalServer } from '../../management/board/local-server.ts';
+import { indexViews, type Member, type Survey, viewOf } from '../../management/members/survey.ts';
 import { unlessUnreadable } from '../../offline/picket-data.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { EXPECTED_ELSEWHERE, isDeliberate, NEWCOMER_REMEDY } from '../../runtime/data-advice.ts';
 import { type Finding, finding } from './finding.ts';
-import type { LocalServer } from './local-server.ts';
-import { indexViews, type Member, type Survey, viewOf } from './survey.ts';
 
 export interface Newcomers {
   readonly findings: readonly Finding[];

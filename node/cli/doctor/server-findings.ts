@@ -23,14 +23,20 @@ import { readOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
+import type { LocalServer, Unit } from '../../management/board/local-server.ts';
+import { describeProcess, findServerOn } from '../../management/board/processes.ts';
+import { listLocalPorts } from '../../management/checks/port-findings.ts';
+import {
+  boardOf,
+  hasResponded,
+  QUERY_TIMEOUT_MS,
+  type Survey,
+  viewOf,
+} from '../../management/members/survey.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
-import { listLocalPorts } from '../check/port-findings.ts';
 import { MEMBER_KEY } from './agreement-findings.ts';
 import { type Findings, finding } from './finding.ts';
-import type { LocalServer, Unit } from './local-server.ts';
 import { RUN_DOCTOR_THERE } from './network-findings.ts';
-import { describeProcess, findServerOn } from './processes.ts';
-import { boardOf, hasResponded, QUERY_TIMEOUT_MS, type Survey, viewOf } from './survey.ts';
 
 const TREE_WARNING_SHARE = 0.8;
 const TREE_ERROR_SHARE = 0.95;

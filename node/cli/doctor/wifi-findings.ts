@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { outputOf } from '../../management/board/local-server.ts';
+import type { Survey } from '../../management/members/survey.ts';
 import { type Findings, finding } from './finding.ts';
-import { outputOf } from './local-server.ts';
-import type { Survey } from './survey.ts';
 
 export function* wifiFindings({ members }: Survey): Findings {
   for (const name of findInterfaces([...new Set(members.flatMap((it) => it.addresses))])) {

@@ -22,13 +22,13 @@ import {
   ScenarioError,
 } from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { picketInvocation } from '../../management/command/invocation.ts';
+import { notify, runCommand } from '../../management/command/report.ts';
+import { resolveTarget } from '../../management/connection/target.ts';
+import { PACKAGE_DIR, packageVersion } from '../../management/package-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify, runCommand } from '../common/report.ts';
 import { formatTable } from '../common/table-lines.ts';
-import { resolveTarget } from '../connection/target.ts';
-import { picketInvocation } from '../invocation.ts';
-import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
 import {
   buildRealOptions,
   type LabRunOptions,

@@ -1,8 +1,8 @@
 /** Command-line definition of `picket lab` and its subcommands. */
 import { type Command, Option } from 'commander';
+import { addConnectionOptions } from '../../management/connection/connection-options.ts';
 import { durationParser } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
-import { addConnectionOptions } from '../connection/connection-options.ts';
 import type { LabRunOptions } from './run-options.ts';
 
 export function addLabCommands(program: Command, setExitCode: (exitCode: number) => void): void {

@@ -3,8 +3,11 @@
 import { shellQuote } from '../../formats/shell-quote.ts';
 import type { BoardKind, OperatorPrompt, RealOptions } from '../../lab/boards/boards.ts';
 import { LAB_ZNODE } from '../../lab/run/lab-tree.ts';
-import { type ConnectionOptions, connectionOptions } from '../connection/connection-options.ts';
-import { picketInvocation } from '../invocation.ts';
+import { picketInvocation } from '../../management/command/invocation.ts';
+import {
+  type ConnectionOptions,
+  connectionOptions,
+} from '../../management/connection/connection-options.ts';
 
 export interface LabRunOptions extends ConnectionOptions {
   readonly all: boolean;

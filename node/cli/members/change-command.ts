@@ -2,6 +2,7 @@
 
 import fs from 'node:fs';
 import process from 'node:process';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
@@ -13,22 +14,26 @@ import { MembershipProblem, parseMembership } from '../../core/zab/membership/pa
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { type Client, isError } from '../../library/index.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { notify } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTarget } from '../connection/target.ts';
-import { runClientCommand } from '../script/failure.ts';
-import { findRisks, planChange, reportedDomains, withSwappedHosts } from './change-plan.ts';
-import { EnsembleAccess } from './ensemble-access.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { runClientCommand } from '../../management/connection/failure.ts';
+import { resolveTarget } from '../../management/connection/target.ts';
+import {
+  findRisks,
+  planChange,
+  reportedDomains,
+  withSwappedHosts,
+} from '../../management/members/change-plan.ts';
+import { EnsembleAccess } from '../../management/members/ensemble-access.ts';
 import {
   awaitCaughtUp,
   awaitDialable,
   awaitMovable,
   awaitServing,
   awaitSwapFound,
-} from './readiness.ts';
+} from '../../management/members/readiness.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
 
 export interface ChangeRequest {
   readonly leaving?: number;

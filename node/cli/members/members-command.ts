@@ -18,14 +18,14 @@ import { VotersFileError } from '../../log/errors.ts';
 import { VOTERS_FILE_NAME } from '../../log/layout.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import { listInterfaces } from '../../names/interfaces.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { runTool } from '../common/tool-errors.ts';
-import { boardAccessOf } from '../connection/board-access.ts';
-import { resolveCommandTarget, type Target } from '../connection/target.ts';
 import { queryServers } from '../recover/survey.ts';
 import { describeStoredMembers, forgetStoredMembers, reportMembers } from './stored-members.ts';
 

@@ -1,12 +1,15 @@
 /** Defines `picket members` and its subcommands. */
 
 import { type Command, Option } from 'commander';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import {
+  addConnectionOptions,
+  serverOption,
+} from '../../management/connection/connection-options.ts';
 import { addConfigArgument } from '../common/config-option.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
-import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
 import type { ChangeOptions, ChangeRequest } from './change-command.ts';
 import type { MembersOptions } from './members-command.ts';
 

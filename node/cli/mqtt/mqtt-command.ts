@@ -7,15 +7,15 @@ import process from 'node:process';
 import { LoginError, TlsError, ZooKeeperError } from '../../client/client-error.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { runCommand } from '../../management/command/report.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { loadLocalConfig, PermissionDeniedError } from '../../management/connection/own-config.ts';
+import { resolveCommandTarget } from '../../management/connection/target.ts';
 import { isBridgeId } from '../../mqtt/bridge-id.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { runCommand } from '../common/report.ts';
-import { boardAccessOf } from '../connection/board-access.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveCommandTarget } from '../connection/target.ts';
-import { loadLocalConfig, PermissionDeniedError } from '../power/own-config.ts';
 import { fetchBridgeId, openCursor, takeOverCommand } from './topic-queries.ts';
 
 export interface MqttOptions extends ConnectionOptions {

@@ -5,9 +5,9 @@ import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { displayPath, picketInvocation } from '../../management/command/invocation.ts';
 import { BRIDGE_ID_PATH, parseBridgeId } from '../../mqtt/bridge-id.ts';
 import { CursorClient } from '../../mqtt/cursor-client.ts';
-import { displayPath, picketInvocation } from '../invocation.ts';
 
 const TIMEOUT_MS = 5000;
 

@@ -13,8 +13,8 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { POWER_SOCKET } from '../../log/layout.ts';
+import { PermissionDeniedError } from '../../management/connection/own-config.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
-import { PermissionDeniedError } from './own-config.ts';
 
 type AgentLocation = Pick<PeerConfig, 'dataDir' | 'file'>;
 

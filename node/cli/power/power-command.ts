@@ -14,19 +14,19 @@ import {
 } from '../../../firmware-host/host/power/protocol.ts';
 import { formatDuration } from '../../../firmware-host/host/power/switch-context.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { resolveBoardName } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
+import { formatNotice } from '../../management/command/report.ts';
+import { loadLocalConfig, PermissionDeniedError } from '../../management/connection/own-config.ts';
 import { readMembersInForce } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { formatNotice } from '../common/report.ts';
 import { formatTable } from '../common/table-lines.ts';
-import { withPicketInvocation } from '../invocation.ts';
 import { sendToLocalAgent } from './local-agent.ts';
-import { loadLocalConfig, PermissionDeniedError } from './own-config.ts';
 
 export type PowerCliAction = 'status' | 'off' | 'on' | 'cycle';
 

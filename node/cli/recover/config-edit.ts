@@ -11,7 +11,7 @@ import {
   sidsWithRole,
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
-import { editConfig, type FileEdit } from '../common/config-editor.ts';
+import { editConfig, type FileEdit } from '../../management/board/config-editor.ts';
 
 /**
  * Returns an edit for each file that changes. Applied in this order, every edit leaves a valid

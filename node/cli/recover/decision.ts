@@ -25,8 +25,8 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid } from '../../core/zxid.ts';
+import { isSameAddress } from '../../management/board/addresses.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
-import { isSameAddress } from '../setup/addresses.ts';
 import type { KnownMembers, Responses, Survivor } from './survey.ts';
 
 export interface Situation extends Responses {

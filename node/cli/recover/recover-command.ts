@@ -24,18 +24,25 @@ import { checkJournalHeads } from '../../log/journal/journal-reader.ts';
 import { SUPERSEDED_FILE_NAME } from '../../log/layout.ts';
 import { type DirectoryLock, lockDirectories, lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { isWritable, writeEdit } from '../../management/board/config-editor.ts';
+import {
+  describeHold,
+  lockHoldMs,
+  SURVEY_INTERVAL_MS,
+  startOwnServer,
+  stopOwnServer,
+} from '../../management/board/managed-server.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { poll } from '../../management/command/poll.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import { expectStopped } from '../../offline/picket-data.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
 import { isDamage } from '../../replica/repair/damage-survey.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { isWritable, writeEdit } from '../common/config-editor.ts';
-import { runTool } from '../common/tool-errors.ts';
-import { boardAccessOf } from '../connection/board-access.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveCommandTarget, type Target } from '../connection/target.ts';
-import { poll } from '../setup/setup-run.ts';
 import {
   applyToData,
   areMembersInJournal,
@@ -48,13 +55,6 @@ import { describeEdit, planEdits, validateEdits } from './config-edit.ts';
 import { type ConfirmationOptions, confirm, findUnconfirmed } from './confirmation.ts';
 import { asInvoker, asOwnerOf } from './data-owner.ts';
 import { type Decision, decide, membersOf, type RecoveryPlan, type Situation } from './decision.ts';
-import {
-  describeHold,
-  lockHoldMs,
-  SURVEY_INTERVAL_MS,
-  startOwnServer,
-  stopOwnServer,
-} from './managed-server.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';
 import {
   damagedSurvivor,

@@ -1,9 +1,9 @@
 /** Defines `picket recover`. */
 
 import { type Command, Option } from 'commander';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
+import { addConnectionOptions } from '../../management/connection/connection-options.ts';
 import { addConfigArgument } from '../common/config-option.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { addConnectionOptions } from '../connection/connection-options.ts';
 import type { RecoverOptions } from './recover-command.ts';
 
 export function addRecoverCommand(program: Command, setExitCode: (exitCode: number) => void): void {

@@ -19,6 +19,7 @@ import { MemberQueries, queryEndpoint } from '../../ensemble/member-queries.ts';
 import { probeNamedPort } from '../../ensemble/probe-port.ts';
 import { decodeTxn } from '../../jute/txns.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import type { Target } from '../../management/connection/target.ts';
 import type { LookupError } from '../../names/lookup-error.ts';
 import { readFormerData } from '../../offline/former-data.ts';
 import { readHistory, tryReadStoredMembership } from '../../offline/picket-data.ts';
@@ -33,7 +34,6 @@ import type { SuccessorEnsemble } from '../../replica/superseded-file.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import { findMoves } from '../../runtime/moved-servers.ts';
-import type { Target } from '../connection/target.ts';
 
 export interface Survivor extends JournalView {
   readonly previousIds?: readonly string[] | undefined;

@@ -3,17 +3,17 @@ import { ConfigError, formatProblem } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { outputOf } from '../../management/board/local-server.ts';
+import { REPAIR_NOTE } from '../../management/checks/data-findings.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { warn } from '../../management/command/report.ts';
+import { queryOwnServer } from '../../management/members/ensemble-state.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { checkConfig } from '../check/check-command.ts';
-import { REPAIR_NOTE } from '../check/data-findings.ts';
-import { CommandError } from '../common/command-error.ts';
-import { warn } from '../common/report.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
-import { outputOf } from '../doctor/local-server.ts';
-import { packageVersion } from '../package-files.ts';
-import { queryOwnServer } from '../setup/ensemble-state.ts';
-import type { LocalBoard } from '../setup/local-board.ts';
 
 /** With these warnings of `picket check`, a server would exit or stay out of its ensemble. */
 const HARMFUL_CODES: readonly string[] = [

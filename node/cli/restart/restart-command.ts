@@ -1,13 +1,12 @@
 /** `picket restart`: restarts this board's services when that is safe. */
 import process from 'node:process';
+import { LocalBoard } from '../../management/board/local-board.ts';
+import { describeUnfinished } from '../../management/board/undo-file.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { print, warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { warn } from '../common/report.ts';
-import { runTool } from '../common/tool-errors.ts';
-import { describeUnfinished } from '../config/undo-file.ts';
-import { packageVersion } from '../package-files.ts';
-import { LocalBoard } from '../setup/local-board.ts';
-import { print } from '../setup/setup-run.ts';
 import { type RestartOptions, safeRestart } from './safe-restart.ts';
 
 export function runRestart(file: string, options: RestartOptions): Promise<number> {

@@ -1,7 +1,7 @@
 /** Defines `picket restart`, and the options of the commands that restart in the same way. */
 
 import type { Command } from 'commander';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 
 export interface RestartFlags {

@@ -9,18 +9,17 @@ import { isServingRole } from '../../core/boards/board-report.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryAny } from '../../ensemble/query-any.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { isAlive, type OrderResult, ServerProcess } from '../../management/board/server-process.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { POLL_MS } from '../../management/command/poll.ts';
+import { print, warn } from '../../management/command/report.ts';
+import { toFailure } from '../../management/connection/failure.ts';
+import { accessEnsemble, queryOwnServer } from '../../management/members/ensemble-state.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { warn } from '../common/report.ts';
-import { POLL_MS } from '../members/ensemble-access.ts';
-import { toFailure } from '../script/failure.ts';
-import { accessEnsemble, queryOwnServer } from '../setup/ensemble-state.ts';
-import type { LocalBoard } from '../setup/local-board.ts';
-import { print } from '../setup/setup-run.ts';
 import { findObstacle, isCounted, type Obstacle } from './readiness.ts';
 import { checkRestart } from './restart-checks.ts';
-import { isAlive, type OrderResult, ServerProcess } from './server-process.ts';
 import { isTransient, ORDER_TIMEOUT_MS, Turn } from './turn.ts';
 
 export interface RestartOptions {

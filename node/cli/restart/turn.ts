@@ -8,9 +8,9 @@
  */
 import os from 'node:os';
 import { type Client, isError, type Lock } from '../../library/index.ts';
+import { toFailure } from '../../management/connection/failure.ts';
+import type { EnsembleAccess } from '../../management/members/ensemble-access.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import type { EnsembleAccess } from '../members/ensemble-access.ts';
-import { toFailure } from '../script/failure.ts';
 
 export const TURN_PATH = '/zookeeper/picket-restart';
 export const MARKER_PATH = '/zookeeper/picket-stopping';

@@ -11,14 +11,14 @@ import { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { errorMessage } from '../../core/system-error.ts';
 import { isError, type Lock } from '../../library/index.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify } from '../../management/command/report.ts';
 import {
   isOutOfReach,
   ProcessTree,
   SHELL,
   type TreeOptions,
 } from '../../net/local/process-tree.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify } from '../common/report.ts';
 import { exitCodeOf, type Signals } from './signals.ts';
 import { Watchdog } from './watchdog.ts';
 

@@ -3,16 +3,16 @@
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, type Contender, isError, type Lock } from '../../library/index.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify, runCommand } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { toClientFailure } from '../../management/connection/failure.ts';
+import { openSession, withSession } from '../../management/connection/session.ts';
 import type { TreeOptions } from '../../net/local/process-tree.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify, runCommand } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { toClientFailure } from './failure.ts';
 import { type GuardResult, runGuarded } from './guarded-process.ts';
 import { printJson, printRows } from './output.ts';
 import { notFoundHint } from './program-lookup.ts';
-import { openSession, withSession } from './session.ts';
 import { exitCodeOf, Signals } from './signals.ts';
 
 const TLS_RETRY_MS = 1000;

@@ -1,10 +1,13 @@
 /** Command-line definition of the commands for shell scripts. */
 import process from 'node:process';
 import type { Command } from 'commander';
+import {
+  addConnectionOptions,
+  serverOption,
+} from '../../management/connection/connection-options.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { durationOption, durationParser, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
-import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
 import type { ElectOptions, LockOptions } from './lock-command.ts';
 import type { WatchOptions } from './watch-command.ts';
 import type { ListOptions, RemoveOptions, SetOptions, ZnodeOptions } from './znode-command.ts';

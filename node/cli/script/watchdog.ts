@@ -8,8 +8,8 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import type { Readable, Writable } from 'node:stream';
+import { CommandError } from '../../management/command/command-error.ts';
 import { type ProcessTree, SHELL } from '../../net/local/process-tree.ts';
-import { CommandError } from '../common/command-error.ts';
 import { KILL_SCRIPT, WATCHDOG_SCRIPT } from './shell-scripts.js';
 
 /** Timeouts are relative, so a send that takes longer than this is repeated with a new value. */

@@ -9,12 +9,12 @@ import { errorMessage } from '../../core/system-error.ts';
 import { childPath, nameOf } from '../../core/tree/path.ts';
 import { describeMissingChroot } from '../../library/errors.ts';
 import { bytes, type Client, isError, PicketError } from '../../library/index.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify } from '../../management/command/report.ts';
+import { runClientCommand, toClientFailure } from '../../management/connection/failure.ts';
+import { type SessionOptions, withSession } from '../../management/connection/session.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify } from '../common/report.ts';
-import { runClientCommand, toClientFailure } from './failure.ts';
 import { printData, printJson, printRows, textOf, znodeJson } from './output.ts';
-import { type SessionOptions, withSession } from './session.ts';
 
 export interface ZnodeOptions extends SessionOptions {
   readonly json: boolean;

@@ -12,14 +12,19 @@ import {
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import {
+  isSameAddress,
+  RENAME_REMEDY,
+  requireOpenPorts,
+  resolve,
+} from '../../management/board/addresses.ts';
+import { LEAVE_REMEDY, type LocalBoard, SUPER_DIGEST } from '../../management/board/local-board.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { poll } from '../../management/command/poll.ts';
+import { accessEnsemble, queryOwnServer } from '../../management/members/ensemble-state.ts';
 import { explainNewcomer, isDeliberate } from '../../runtime/data-advice.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { isSameAddress, RENAME_REMEDY, requireOpenPorts, resolve } from './addresses.ts';
-import { accessEnsemble, queryOwnServer } from './ensemble-state.ts';
-import { LEAVE_REMEDY, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
 import type { JoinRequest, Offer } from './messages.ts';
-import { poll } from './setup-run.ts';
 import { readSharedFiles } from './shared-files.ts';
 import { listSharedKeys } from './shared-keys.ts';
 

@@ -1,9 +1,9 @@
 /** Turns on the daily backups of a board that `init` or `join` has set up. */
 
 import fs from 'node:fs';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
-import { readLastBackup } from '../../server/last-backup.ts';
 import {
   BACKUP_SETTINGS,
   BACKUP_TIMER,
@@ -15,11 +15,10 @@ import {
   readTimerState,
   startBackupService,
   writeSettings,
-} from '../backup/backup-timer.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { warn } from '../common/report.ts';
-import type { LocalBoard } from './local-board.ts';
-import { print } from './setup-run.ts';
+} from '../../management/board/backup-timer.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { print, warn } from '../../management/command/report.ts';
+import { readLastBackup } from '../../server/last-backup.ts';
 
 /** The server is serving by now, so a failure is only a warning. */
 export async function turnOnBackups(board: LocalBoard): Promise<void> {

@@ -3,11 +3,11 @@ import fs from 'node:fs';
 import process from 'node:process';
 import { readConfigText } from '../../config/load-config.ts';
 import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../config/secret-file.ts';
-import { CommandError } from '../common/command-error.ts';
+import { checkUserName, generatePassword, readUsers } from '../../management/board/board-users.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { warn } from '../../management/command/report.ts';
 import { readPassword } from '../common/password-input.ts';
-import { warn } from '../common/report.ts';
-import { checkUserName, generatePassword, readUsers } from '../user/board-users.ts';
-import type { LocalBoard } from './local-board.ts';
 import { type FilePlan, planFiles, readCertificates } from './shared-files.ts';
 
 export interface ChoiceOptions {

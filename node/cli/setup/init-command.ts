@@ -4,20 +4,33 @@ import fs from 'node:fs';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import {
+  chooseAddress,
+  isSameAddress,
+  whileListening,
+  withClientAddress,
+} from '../../management/board/addresses.ts';
+import {
+  type Installation,
+  type LocalBoard,
+  SUPER_DIGEST,
+} from '../../management/board/local-board.ts';
+import { isRunning, startServer, stopServer } from '../../management/board/services.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { print, warn } from '../../management/command/report.ts';
+import {
+  accessEnsemble,
+  awaitOwnServer,
+  summarize,
+} from '../../management/members/ensemble-state.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
 import { otherVoters } from '../../replica/start-decision.ts';
 import { NEWCOMER_REMEDY } from '../../runtime/data-advice.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { warn } from '../common/report.ts';
-import { chooseAddress, isSameAddress, whileListening, withClientAddress } from './addresses.ts';
 import { turnOnBackups } from './daily-backups.ts';
-import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
 import { type ChoiceOptions, readChoices } from './init-choices.ts';
 import { type InviteOptions, invite } from './invite-command.ts';
-import { type Installation, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
-import { isRunning, startServer, stopServer } from './services.ts';
-import { checkDomainOption, print, requireLiteralValues, runSetup } from './setup-run.ts';
+import { checkDomainOption, requireLiteralValues, runSetup } from './setup-run.ts';
 
 export interface InitOptions extends InviteOptions, ChoiceOptions {
   readonly address?: string;

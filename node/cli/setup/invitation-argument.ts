@@ -4,7 +4,7 @@ import process from 'node:process';
 import { type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { decodeText, readTextFile } from '../../config/text-file.ts';
 import { attempt } from '../../formats/optional-files.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { SECRET_DIGITS } from './invitation.ts';
 import { INVITATION_PORT } from './limits.ts';
 

@@ -10,10 +10,10 @@ import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { encodeLengthPrefixed, FrameSplitter } from '../../formats/frames.ts';
 import { type JsonObject, parseFields } from '../../formats/json.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { dial } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { pskContextOptions } from '../../tls/context-options.ts';
-import { CommandError } from '../common/command-error.ts';
 import {
   CONNECTIONS_MAX,
   FAILED_ADDRESSES_MAX,

@@ -9,12 +9,13 @@ import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import type { JsonObject } from '../../formats/json.ts';
 import { attempt } from '../../formats/optional-files.ts';
+import { listenHostOf, listInvitationAddresses } from '../../management/board/addresses.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify, print } from '../../management/command/report.ts';
+import { accessEnsemble, summarize } from '../../management/members/ensemble-state.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify } from '../common/report.ts';
-import { listenHostOf, listInvitationAddresses } from './addresses.ts';
 import { makeOffer, readSecrets, requireServer, type Secrets, updateMembers } from './admission.ts';
-import { accessEnsemble, summarize } from './ensemble-state.ts';
 import { type Channel, listen } from './invitation.ts';
 import {
   HANDSHAKE_TIMEOUT_MS,
@@ -22,9 +23,8 @@ import {
   MESSAGE_BYTES_MAX,
   STEP_TIMEOUT_MS,
 } from './limits.ts';
-import type { LocalBoard } from './local-board.ts';
 import { decodeRequest, type Offer, type Refusal } from './messages.ts';
-import { print, runSetup } from './setup-run.ts';
+import { runSetup } from './setup-run.ts';
 
 export interface InviteOptions {
   readonly config: string;

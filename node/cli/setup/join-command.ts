@@ -13,37 +13,37 @@ import { formatServerLine, type ServerSpec } from '../../core/zab/membership/ser
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
-import { listInterfaces } from '../../names/interfaces.ts';
-import { tryReadStoredMembership } from '../../offline/picket-data.ts';
-import { peekEnsembleId } from '../../replica/ensemble-file.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { planChange } from '../members/change-plan.ts';
-import type { EnsembleAccess } from '../members/ensemble-access.ts';
-import { awaitCaughtUp, awaitDialable } from '../members/readiness.ts';
-import { packageVersion } from '../package-files.ts';
 import {
   chooseAddress,
   isSameAddress,
   requireOpenPorts,
   whileListening,
   withClientAddress,
-} from './addresses.ts';
+} from '../../management/board/addresses.ts';
+import { LEAVE_REMEDY, type LocalBoard } from '../../management/board/local-board.ts';
+import { isRunning, startServer } from '../../management/board/services.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { print } from '../../management/command/report.ts';
+import { planChange } from '../../management/members/change-plan.ts';
+import type { EnsembleAccess } from '../../management/members/ensemble-access.ts';
+import {
+  accessEnsemble,
+  awaitOwnServer,
+  queryOwnServer,
+  summarize,
+} from '../../management/members/ensemble-state.ts';
+import { awaitCaughtUp, awaitDialable } from '../../management/members/readiness.ts';
+import { packageVersion } from '../../management/package-files.ts';
+import { listInterfaces } from '../../names/interfaces.ts';
+import { tryReadStoredMembership } from '../../offline/picket-data.ts';
+import { peekEnsembleId } from '../../replica/ensemble-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
 import { turnOnBackups } from './daily-backups.ts';
-import { accessEnsemble, awaitOwnServer, queryOwnServer, summarize } from './ensemble-state.ts';
 import { type Channel, connect } from './invitation.ts';
 import { readInvitation } from './invitation-argument.ts';
 import { STEP_TIMEOUT_MS } from './limits.ts';
-import { LEAVE_REMEDY, type LocalBoard } from './local-board.ts';
 import { decodeOffer, type JoinerMembership, type JoinRequest } from './messages.ts';
-import { isRunning, startServer } from './services.ts';
-import {
-  checkDomainOption,
-  print,
-  requireLiteralValues,
-  retryChange,
-  runSetup,
-} from './setup-run.ts';
+import { checkDomainOption, requireLiteralValues, retryChange, runSetup } from './setup-run.ts';
 import { planInheritedFiles } from './shared-files.ts';
 import { adoptSharedKeys } from './shared-keys.ts';
 

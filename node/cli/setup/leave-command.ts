@@ -16,21 +16,31 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME } from '../../log/layout.ts';
+import { findForeignAddress, isSameAddress } from '../../management/board/addresses.ts';
+import { type LocalBoard, SUPER_DIGEST } from '../../management/board/local-board.ts';
+import { disableServices, isRunning, stopServer } from '../../management/board/services.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { poll } from '../../management/command/poll.ts';
+import { notify, print } from '../../management/command/report.ts';
+import { toFailure } from '../../management/connection/failure.ts';
+import {
+  findRisks,
+  planChange,
+  reportedDomains,
+  type Step,
+} from '../../management/members/change-plan.ts';
+import type { EnsembleAccess } from '../../management/members/ensemble-access.ts';
+import {
+  accessEnsemble,
+  queryOwnServer,
+  summarize,
+} from '../../management/members/ensemble-state.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { lockAndSetAside } from '../../offline/set-aside.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { explainOwnRename, findOwnRename } from '../../server/renamed-boards.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify } from '../common/report.ts';
-import { findRisks, planChange, reportedDomains, type Step } from '../members/change-plan.ts';
-import type { EnsembleAccess } from '../members/ensemble-access.ts';
-import { toFailure } from '../script/failure.ts';
-import { findForeignAddress, isSameAddress } from './addresses.ts';
 import { removeDefaultBackupSettings } from './daily-backups.ts';
-import { accessEnsemble, queryOwnServer, summarize } from './ensemble-state.ts';
-import { type LocalBoard, SUPER_DIGEST } from './local-board.ts';
-import { disableServices, isRunning, stopServer } from './services.ts';
-import { poll, print, retryChange, runSetup } from './setup-run.ts';
+import { retryChange, runSetup } from './setup-run.ts';
 import { planFileRemoval } from './shared-files.ts';
 
 export interface LeaveOptions {

@@ -14,9 +14,9 @@ import {
   type JsonObject,
   textOf,
 } from '../../formats/json.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { packageVersion } from '../package-files.ts';
 import type { SharedFiles } from './shared-files.ts';
 
 export interface JoinRequest {

@@ -1,7 +1,7 @@
 /** Defines `picket init`, `invite`, `join` and `leave`. */
 
 import { type Command, Option } from 'commander';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import type { InitOptions } from './init-command.ts';

@@ -1,18 +1,15 @@
-/** Error handling, output and waiting for the setup commands. */
-import process from 'node:process';
+/** Error handling and retries for the setup commands. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ConfigError } from '../../config/config-error.ts';
 import { parseDomains } from '../../config/keys/domain-keys.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
-import { printable } from '../../core/printable.ts';
+import { LocalBoard } from '../../management/board/local-board.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { POLL_MS } from '../../management/command/poll.ts';
+import { warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { toFailure } from '../../management/connection/failure.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { warn } from '../common/report.ts';
-import { runTool } from '../common/tool-errors.ts';
-import { withPicketInvocation } from '../invocation.ts';
-import { POLL_MS } from '../members/ensemble-access.ts';
-import { toFailure } from '../script/failure.ts';
-import { LocalBoard } from './local-board.ts';
 
 const USED_KEYS = /^((secureC|c)lientPort(Address)?|(init|sync)Limit)$/;
 const ATTEMPTS_MAX = 10;
@@ -52,20 +49,6 @@ export function requireLiteralValues(board: LocalBoard): void {
   for (const { key, line, message } of findings.warningDetails)
     if (line !== undefined && /^(init|sync)Limit$/.test(key))
       warn(`${board.file}: ${key}: ${message}`);
-}
-
-export function print(...lines: readonly string[]): void {
-  process.stdout.write(`${withPicketInvocation(lines.map(printable).join('\n'))}\n`);
-}
-
-/** Returns false if the condition is still not met after the timeout. */
-export async function poll(timeoutMs: number, isMet: () => Promise<boolean>): Promise<boolean> {
-  const deadlineMs = performance.now() + timeoutMs;
-  while (!(await isMet())) {
-    if (performance.now() >= deadlineMs) return false;
-    await delay(POLL_MS);
-  }
-  return true;
 }
 
 /** Repeats `change` if another one got in between, or its reply was lost. It must plan anew. */

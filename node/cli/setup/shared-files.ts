@@ -11,12 +11,11 @@ import { JAAS_FILE_KEY } from '../../config/keys/sasl-keys.ts';
 import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { attempt } from '../../formats/optional-files.ts';
-import { CommandError } from '../common/command-error.ts';
-import { warn } from '../common/report.ts';
-import { secretFileOf } from '../connection/client-logins.ts';
-import { JAAS_HEADING, jaasFileOf, readUsers } from '../user/board-users.ts';
-import type { LocalBoard, Values } from './local-board.ts';
-import { print } from './setup-run.ts';
+import { JAAS_HEADING, jaasFileOf, readUsers } from '../../management/board/board-users.ts';
+import type { LocalBoard, Values } from '../../management/board/local-board.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { print, warn } from '../../management/command/report.ts';
+import { secretFileOf } from '../../management/connection/client-logins.ts';
 
 export interface SharedFiles {
   /** Names and passwords. Absent without a JAAS file. */

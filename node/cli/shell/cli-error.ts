@@ -3,7 +3,7 @@
 import { hasCode, ZooKeeperError } from '../../client/client-error.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { messageWithLoginHint } from '../connection/login-hint.ts';
+import { messageWithLoginHint } from '../../management/connection/login-hint.ts';
 
 /** Exit code for an unknown command, as in zkCli and sh. */
 export const EXIT_NOT_FOUND = 127;

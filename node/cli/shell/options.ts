@@ -1,8 +1,11 @@
 /** The options of `picket cli`: zkCli's, with one or two dashes, then an optional command. */
 
 import { normalizePunctuation } from '../../config/text-file.ts';
-import { type ConnectionOptions, connectionOptions } from '../connection/connection-options.ts';
-import { picketInvocation } from '../invocation.ts';
+import { picketInvocation } from '../../management/command/invocation.ts';
+import {
+  type ConnectionOptions,
+  connectionOptions,
+} from '../../management/connection/connection-options.ts';
 import { normalizeValue } from '../pasted-options.ts';
 
 export interface CliOptions extends ConnectionOptions {

@@ -13,7 +13,7 @@ import type { WatchEventType } from '../../client/watch-registry.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { SessionEvent } from '../../client/zookeeper-session.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
-import { packageVersion } from '../package-files.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { queryRefusalReason } from '../refusal-reason.ts';
 import { CliError, EXIT_NOT_FOUND, errorText, NotConnectedError } from './cli-error.ts';
 import { type CliOutput, type Command, runCommand } from './command.ts';

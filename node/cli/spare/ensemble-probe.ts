@@ -14,9 +14,9 @@ import { queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { queryAny } from '../../ensemble/query-any.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { querySpare } from '../../ensemble/spare-answer.ts';
-import { CommandError } from '../common/command-error.ts';
-import { boardAccessOf } from '../connection/board-access.ts';
-import { resolveTarget } from '../connection/target.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import { resolveTarget } from '../../management/connection/target.ts';
 import { formatSpareAnswer } from './spare-text.ts';
 
 type Addresses = ReadonlyMap<number, Endpoint>;

@@ -7,11 +7,11 @@ import { formatHostPort } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
 import { noResponseText } from '../../ensemble/query-any.ts';
 import { querySpare } from '../../ensemble/spare-answer.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { runCommand } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolveCommandTarget } from '../../management/connection/target.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { runCommand } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveCommandTarget } from '../connection/target.ts';
 import { formatAdvice, formatSpareAnswer } from './spare-text.ts';
 
 export interface SpareOptions extends ConnectionOptions {

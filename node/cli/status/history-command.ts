@@ -13,17 +13,17 @@ import type { PeerEvent } from '../../admin/events/peer-event.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { noResponseText } from '../../ensemble/query-any.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
+import { notify } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
 import { findLookupError } from '../../names/resolver.ts';
 import { isFile, readConfiguredDirectories } from '../../offline/config-directories.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { notify } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
 
 interface ServerHistory extends Pick<DecodedHistory, 'sid' | 'events'> {
   /** The server's address, or its data directory. */

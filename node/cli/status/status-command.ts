@@ -6,11 +6,11 @@
 import { formatHostPort } from '../../client/connect-string.ts';
 import { type EnsembleStatus, queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { noResponseText, queryAny } from '../../ensemble/query-any.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { runCommand } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolveCommandTarget } from '../../management/connection/target.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { runCommand } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveCommandTarget } from '../connection/target.ts';
 import { srvrStatusLines, statusLines } from './status-text.ts';
 
 export interface StatusOptions extends ConnectionOptions {

@@ -6,6 +6,7 @@ import {
   formatAge,
   formatHeartbeatTimeout,
   formatVolatileStorage,
+  toleranceText,
 } from '../../core/boards/board-format.ts';
 import { type BoardRole, isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
@@ -24,6 +25,7 @@ import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
 import { isMisledByOutsider, isStoppedOldCopy } from '../../ensemble/outsiders.ts';
+import { reportedDomains } from '../../management/members/change-plan.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { OLD_COPY } from '../../replica/start-decision.ts';
 import {
@@ -32,7 +34,6 @@ import {
   explainSplitBrain,
   NEWCOMER_REMEDY,
 } from '../../runtime/data-advice.ts';
-import { reportedDomains } from '../members/change-plan.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
@@ -111,11 +112,6 @@ function formatHeadline(status: EnsembleStatus): string {
   const storage = isVolatile ? ' A power loss would erase data.' : '';
   const sensor = status.boards.some((it) => it.sensorProblem) ? ' A sensor needs attention.' : '';
   return `Healthy. ${summary}${storage}${sensor}${bridge}${expiry}`;
-}
-
-export function toleranceText(failures: number): string {
-  if (failures === 0) return 'Tolerates no failures.';
-  return `Tolerates ${failures} ${failures === 1 ? 'failure' : 'failures'}.`;
 }
 
 /** Describes what is missing for an election. */

@@ -17,15 +17,15 @@ import { epochOf, formatZxid } from '../../core/zxid.ts';
 import type { JournalHistory } from '../../log/journal/journal-reader.ts';
 import { MY_ID_FILE_NAME, VERSION_DIRECTORY } from '../../log/layout.ts';
 import { makePrivateDirectory, writePrivateFile } from '../../log/private-files.ts';
+import type { Progress } from '../../management/command/progress.ts';
+import { warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
 import { resolvePicketDirectories } from '../../offline/config-directories.ts';
 import { readPicketData } from '../../offline/picket-data.ts';
 import { stageAndPublish, stagingDirectoryOf, TargetExistsError } from '../../offline/staging.ts';
 import { TreeCheck } from '../../offline/tree-check.ts';
 import type { Epochs } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import type { Progress } from '../common/progress.ts';
-import { warn } from '../common/report.ts';
-import { runTool } from '../common/tool-errors.ts';
 
 export interface ExportOptions {
   readonly to: string;

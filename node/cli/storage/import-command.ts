@@ -8,6 +8,7 @@ import process from 'node:process';
 import { isBackupFile, restoreBackup } from '../../apache/backup-file.ts';
 import { ApacheDataInUseError, ApacheDataMissingError } from '../../apache/errors.ts';
 import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { formatDifferences } from '../../config/jvm/flag-warnings.ts';
 import { memberLines } from '../../config/members-in-force.ts';
 import { readMyId } from '../../config/my-id.ts';
@@ -21,6 +22,9 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import { formatZxid } from '../../core/zxid.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { type DataDirs, MY_ID_FILE_NAME } from '../../log/layout.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
 import {
   isFile,
   listsServers,
@@ -28,10 +32,6 @@ import {
 } from '../../offline/config-directories.ts';
 import { writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { warn } from '../common/report.ts';
-import { runTool } from '../common/tool-errors.ts';
 import {
   type ApacheSource,
   expectNoLogElsewhere,

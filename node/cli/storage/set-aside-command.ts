@@ -5,12 +5,12 @@ import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { printableLines } from '../../core/printable.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
 import { lockAndSetAside, type MovedData } from '../../offline/set-aside.ts';
 import { predictStartAfter } from '../../offline/start-prediction.ts';
 import { formatObstacle, type StartDecision } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { runTool } from '../common/tool-errors.ts';
-import { withPicketInvocation } from '../invocation.ts';
 
 export function runSetAside(file: string, wantsNewEnsemble: boolean): Promise<number> {
   return runTool('set-aside', async () => {

@@ -1,9 +1,9 @@
 /** Defines the commands that read and write data directories. */
 
 import { type Command, InvalidArgumentError } from 'commander';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { addConfigArgument } from '../common/config-option.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import type { LogOptions } from '../log/log-command.ts';
 import type { ExportOptions } from './export-command.ts';

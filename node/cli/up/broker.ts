@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import type { Aedes } from 'aedes';
 import { errorMessage } from '../../core/system-error.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 
 export class EmbeddedBroker {
   private readonly aedes: Aedes;

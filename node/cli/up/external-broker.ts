@@ -5,9 +5,9 @@ import { readMqtt } from '../../config/keys/mqtt-keys.ts';
 import { isTlsBroker } from '../../config/keys/mqtt-tls-keys.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { Findings, Settings } from '../../config/settings.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { isBrokerUrl } from '../../mqtt/broker-link.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
-import { CommandError } from '../common/command-error.ts';
 import { fetchBridgeId, openCursor, takeOverCommand } from '../mqtt/topic-queries.ts';
 import { listMqttTlsFiles, mqttFeatureLines, type UpOptions, type UpPlan } from './plan.ts';
 

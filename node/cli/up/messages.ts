@@ -4,9 +4,13 @@ import { DEFAULT_BASE } from '../../config/keys/mqtt-base.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { childPath } from '../../core/tree/path.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import {
+  displayPath,
+  picketInvocation,
+  withPicketInvocation,
+} from '../../management/command/invocation.ts';
 import { pathToTopic } from '../../mqtt/topics.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
-import { displayPath, picketInvocation, withPicketInvocation } from '../invocation.ts';
 import type { Login } from './login.ts';
 import { DIR_DEFAULT, majorityOf, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import type { ExitStatus, ServerChild } from './server-child.ts';

@@ -10,7 +10,7 @@ import { DEFAULT_BASE } from '../../config/keys/mqtt-base.ts';
 import { buildMqttTls } from '../../config/keys/mqtt-tls-keys.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { escapePropertyValue } from '../../formats/property-value.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 
 export const SERVERS_DEFAULT = 3;
 export const DIR_DEFAULT = '.picket';

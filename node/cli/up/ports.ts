@@ -8,7 +8,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { isInteger, parseFields } from '../../formats/json.ts';
 import { readOrEmpty } from '../../formats/optional-files.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { upCommand } from './messages.ts';
 import {
   BASE_PORT_DEFAULT,

@@ -5,11 +5,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { lockOwner } from '../../log/lock/lock-file.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { formatNotice } from '../../management/command/report.ts';
+import { MAIN_FILE } from '../../management/package-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { surviveClosedTerminal } from '../../server/signals.ts';
-import { CommandError } from '../common/command-error.ts';
-import { formatNotice } from '../common/report.ts';
-import { MAIN_FILE } from '../package-files.ts';
 import { EmbeddedBroker } from './broker.ts';
 import {
   checkDirectory,

@@ -2,21 +2,12 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { JAAS_FILE_KEY } from '../../config/keys/sasl-keys.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { escapePropertyValue } from '../../formats/property-value.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOpenFile } from '../../log/lock/kernel-lock.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { editConfig, writeEdit } from '../common/config-editor.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { readPassword } from '../common/password-input.ts';
-import { notify } from '../common/report.ts';
-import type { LocalBoard } from '../setup/local-board.ts';
-import { isRunning } from '../setup/services.ts';
-import { poll, print, runSetup } from '../setup/setup-run.ts';
-import { applyUsers } from './apply-users.ts';
 import {
   checkPassword,
   checkUserName,
@@ -24,7 +15,17 @@ import {
   jaasFileOf,
   readUsers,
   writeUsers,
-} from './board-users.ts';
+} from '../../management/board/board-users.ts';
+import { editConfig, writeEdit } from '../../management/board/config-editor.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { isRunning } from '../../management/board/services.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { poll } from '../../management/command/poll.ts';
+import { notify, print } from '../../management/command/report.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { readPassword } from '../common/password-input.ts';
+import { runSetup } from '../setup/setup-run.ts';
+import { applyUsers } from './apply-users.ts';
 
 export interface UserOptions {
   readonly config: string;

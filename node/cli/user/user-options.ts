@@ -1,7 +1,7 @@
 /** Defines `picket user` and its subcommands. */
 
 import type { Command } from 'commander';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import type { UserOptions } from './user-command.ts';
 
 export function addUserCommands(program: Command, setExitCode: (exitCode: number) => void): void {

@@ -3,12 +3,12 @@ import process from 'node:process';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { printableLines } from '../../core/printable.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { runCommand } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { resolveCommandTarget } from '../../management/connection/target.ts';
 import { findLookupError } from '../../names/resolver.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { runCommand } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveCommandTarget } from '../connection/target.ts';
 
 const TIMEOUT_MS = 10_000;
 const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;

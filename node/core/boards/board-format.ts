@@ -21,3 +21,8 @@ export function formatVolatileStorage(subject: string, storage: string): string 
 export function formatHeartbeatTimeout({ timeoutMs, reason }: TimeoutStatus): string {
   return `Heartbeat timeout: ${timeoutMs} ms (${reason}).`;
 }
+
+export function toleranceText(failures: number): string {
+  if (failures === 0) return 'Tolerates no failures.';
+  return `Tolerates ${failures} ${failures === 1 ? 'failure' : 'failures'}.`;
+}

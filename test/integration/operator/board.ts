@@ -5,7 +5,6 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
-import { SUPER_DIGEST } from '../../../node/cli/setup/local-board.ts';
 import { queryServer } from '../../../node/ensemble/query-server.ts';
 import type { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
 import { type Command, programFile, shellCommand } from '../../../node/lab/boards/commands.ts';
@@ -20,6 +19,7 @@ import {
 } from '../../../node/lab/boards/virtual/network.ts';
 import { waitForExit } from '../../../node/lab/boards/wait-for-exit.ts';
 import { digestUser } from '../../../node/lab/clients/identity.ts';
+import { SUPER_DIGEST } from '../../../node/management/board/local-board.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 
 export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;

@@ -22,7 +22,7 @@ export const BUGS: Readonly<Record<string, readonly TextPatch[]>> = {
   'stored-address-is-kept': [
     ['runtime/moved-servers', 'if (line === undefined ||', 'if (true ||'],
     [
-      'cli/members/change-plan',
+      'management/members/change-plan',
       'return planNewLine(current, online, joining);',
       'return [remove(current, leaving), add(remove(current, leaving).members, joining)];',
     ],

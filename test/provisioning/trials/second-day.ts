@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
-import { packageVersion } from '../../../node/cli/package-files.ts';
+import { packageVersion } from '../../../node/management/package-files.ts';
 import { RELEASES } from '../../helpers/apache/released.ts';
 import type { Program } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';

@@ -1,8 +1,12 @@
 /** The steps of `picket members add`, `remove`, `promote` and `replace`, and what they refuse. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Change, findRisks, planChange } from '../../../node/cli/members/change-plan.ts';
 import type { ServerSpec } from '../../../node/core/zab/membership/server-line.ts';
+import {
+  type Change,
+  findRisks,
+  planChange,
+} from '../../../node/management/members/change-plan.ts';
 
 function server(sid: number, role: ServerSpec['role'] = 'participant'): ServerSpec {
   return { sid, host: `h${sid}`, quorumPort: 1, electionPort: 2, role };

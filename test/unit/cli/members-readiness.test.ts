@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import type { EnsembleAccess } from '../../../node/cli/members/ensemble-access.ts';
-import { awaitCaughtUp, awaitDialable } from '../../../node/cli/members/readiness.ts';
 import { parseConfiguration } from '../../../node/core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../../node/core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../../node/ensemble/member-queries.ts';
+import type { EnsembleAccess } from '../../../node/management/members/ensemble-access.ts';
+import { awaitCaughtUp, awaitDialable } from '../../../node/management/members/readiness.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { boardsView, ensemble, FourLetterStub } from '../../helpers/boards/board-views.ts';
 

@@ -12,8 +12,8 @@ import { TargetExistsError } from '../../offline/staging.ts';
 import { SplitOffError } from '../../offline/start-prediction.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { withPicketInvocation } from '../invocation.ts';
 import { CommandError } from './command-error.ts';
+import { withPicketInvocation } from './invocation.ts';
 import { Progress } from './progress.ts';
 import { runCommand } from './report.ts';
 

@@ -10,12 +10,12 @@ import { createDial } from '../../client/dial.ts';
 import type { Logins } from '../../client/login.ts';
 import type { TlsOptions, TlsSource } from '../../client/tls-socket.ts';
 import type { Dial, Endpoint } from '../../client/transport.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { JAAS_FILE_KEY, jaasPath } from '../../config/keys/sasl-keys.ts';
 import { readTls } from '../../config/keys/tls-keys.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { CommandError } from '../common/command-error.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { notify } from '../common/report.ts';
+import { CommandError } from '../command/command-error.ts';
+import { notify } from '../command/report.ts';
 import { type BoardAccess, findSecureBoard, readBoardAccess } from './board-access.ts';
 import {
   isReadable,

@@ -8,9 +8,10 @@ import { counterOf } from '../../core/zxid.ts';
 import { queryEndpoint, type Report } from '../../ensemble/member-queries.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify } from '../common/report.ts';
-import { type EnsembleAccess, POLL_MS } from './ensemble-access.ts';
+import { CommandError } from '../command/command-error.ts';
+import { POLL_MS } from '../command/poll.ts';
+import { notify } from '../command/report.ts';
+import type { EnsembleAccess } from './ensemble-access.ts';
 
 const IS_BEHIND = 'is behind the leader';
 const START_REMEDY =

@@ -5,12 +5,12 @@ import { LibraryClient } from '../../library/client.ts';
 import { Connection } from '../../library/connection.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { notify } from '../common/report.ts';
-import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTarget, type Target } from '../connection/target.ts';
-import { withPicketInvocation } from '../invocation.ts';
+import { CommandError } from '../command/command-error.ts';
+import { withPicketInvocation } from '../command/invocation.ts';
+import { notify } from '../command/report.ts';
+import type { ConnectionOptions } from './connection-options.ts';
 import { runClientCommand } from './failure.ts';
+import { resolveTarget, type Target } from './target.ts';
 
 export interface SessionOptions extends ConnectionOptions {
   /** In milliseconds. */

@@ -7,7 +7,7 @@ import { readTls, type TlsConfig } from '../../config/keys/tls-keys.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { Findings, Settings } from '../../config/settings.ts';
 import { readTextFile, TextFileError } from '../../config/text-file.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 
 export interface BoardAccess {
   readonly file: string;
@@ -64,7 +64,7 @@ function readSettings(file: string): Settings {
 }
 
 async function loadBoardAccess(file: string): Promise<BoardAccess> {
-  const { loadLocalConfig, PermissionDeniedError } = await import('../power/own-config.ts');
+  const { loadLocalConfig, PermissionDeniedError } = await import('./own-config.ts');
   try {
     return boardAccessOf(loadLocalConfig(file));
   } catch (error) {

@@ -14,11 +14,11 @@ import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { MemberQueries } from '../../ensemble/member-queries.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
+import { POLL_MS } from '../command/poll.ts';
+import { connectTo } from '../connection/session.ts';
 import type { Target } from '../connection/target.ts';
-import { connectTo } from '../script/session.ts';
 
-export const POLL_MS = 200;
 const TIMEOUT_MS = 10_000;
 
 export class EnsembleAccess extends MemberQueries {

@@ -6,7 +6,7 @@ import { JaasError, readJaasFile } from '../../config/jaas.ts';
 import { readSecret, SecretFileError } from '../../config/secret-file.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { accessErrorCode } from '../../log/denied-access.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 import type { BoardAccess } from './board-access.ts';
 
 /** Each costs a connection, and a warning in the log of a server that refuses it. */

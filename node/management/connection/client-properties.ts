@@ -1,7 +1,7 @@
 /** The properties of ZooKeeper's Java client, from a file and from `-Dname=value` flags. */
 import { parseProperties } from '../../config/properties.ts';
 import { readTextFile, TextFileError } from '../../config/text-file.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 
 /** Only the Java client needs these keys, for TLS or SASL. They are not reported as unused. */
 const JAVA_ONLY = ['clientCnxnSocket', 'fips-mode'];

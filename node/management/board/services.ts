@@ -6,10 +6,11 @@ import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { outputOf } from '../doctor/local-server.ts';
+import { CommandError } from '../command/command-error.ts';
+import { poll } from '../command/poll.ts';
+import { print } from '../command/report.ts';
 import type { LocalBoard } from './local-board.ts';
-import { poll, print } from './setup-run.ts';
+import { outputOf } from './local-server.ts';
 
 export type Board = Pick<LocalBoard, 'file' | 'server'>;
 

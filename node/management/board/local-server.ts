@@ -8,7 +8,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { KERNEL_LOCK_NAME, MY_ID_FILE_NAME, SNAPSHOTS_NAME } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 import { type Listener, listListeners, type ProcessInfo, readProcess } from './processes.ts';
 
 export interface LocalServer {

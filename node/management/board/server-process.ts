@@ -6,11 +6,11 @@ import { attempt } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { outputOf } from '../doctor/local-server.ts';
-import { readProcess } from '../doctor/processes.ts';
-import type { LocalBoard } from '../setup/local-board.ts';
-import { print } from '../setup/setup-run.ts';
+import { CommandError } from '../command/command-error.ts';
+import { print } from '../command/report.ts';
+import type { LocalBoard } from './local-board.ts';
+import { outputOf } from './local-server.ts';
+import { readProcess } from './processes.ts';
 
 export type OrderResult = 'done' | 'late' | 'failed';
 

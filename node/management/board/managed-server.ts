@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { lockDirectories } from '../../log/lock/lock-file.ts';
-import { findLocalServer } from '../doctor/local-server.ts';
-import { type Board, resumeServer, SERVER_UNIT, stopServer } from '../setup/services.ts';
+import { findLocalServer } from './local-server.ts';
+import { type Board, resumeServer, SERVER_UNIT, stopServer } from './services.ts';
 
 export const SURVEY_INTERVAL_MS = 500;
 

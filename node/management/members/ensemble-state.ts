@@ -3,6 +3,7 @@ import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { findSimilarDomains } from '../../config/keys/domain-keys.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { toleranceText } from '../../core/boards/board-format.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatCriticalDomain, formatServers } from '../../core/boards/domains.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
@@ -13,15 +14,14 @@ import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { exposureLines, listExposures } from '../check/exposures.ts';
-import { CommandError } from '../common/command-error.ts';
+import type { LocalBoard } from '../board/local-board.ts';
+import { exposureLines, listExposures } from '../checks/exposures.ts';
+import { CommandError } from '../command/command-error.ts';
+import { poll } from '../command/poll.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import { resolveCommandTarget } from '../connection/target.ts';
-import { reportedDomains } from '../members/change-plan.ts';
-import { EnsembleAccess } from '../members/ensemble-access.ts';
-import { toleranceText } from '../status/status-text.ts';
-import type { LocalBoard } from './local-board.ts';
-import { poll } from './setup-run.ts';
+import { reportedDomains } from './change-plan.ts';
+import { EnsembleAccess } from './ensemble-access.ts';
 
 /** With root's logins: through `servers`, or by default through this board's server. */
 export async function accessEnsemble(

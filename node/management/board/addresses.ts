@@ -14,8 +14,8 @@ import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { findOwnRename } from '../../server/renamed-boards.ts';
-import { CommandError } from '../common/command-error.ts';
-import { warn } from '../common/report.ts';
+import { CommandError } from '../command/command-error.ts';
+import { warn } from '../command/report.ts';
 
 /** A board that is off must not delay an invitation. */
 const PEER_LOOKUP_MS = 1000;

@@ -2,9 +2,9 @@
 
 import { type ErrorCode, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
-import { runCommand } from '../common/report.ts';
-import { LOGIN_HINT } from '../connection/login-hint.ts';
+import { CommandError } from '../command/command-error.ts';
+import { runCommand } from '../command/report.ts';
+import { LOGIN_HINT } from './login-hint.ts';
 
 const EXIT_CODES: Partial<Record<ErrorCode, ExitCode>> = {
   BadArguments: ExitCode.invalidInvocation,

@@ -8,7 +8,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 
 export const BACKUP_TIMER = 'picket-backup.timer';
 export const BACKUP_SETTINGS = '/etc/picket/backup.env';

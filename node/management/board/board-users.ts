@@ -10,9 +10,9 @@ import type { SaslUsers } from '../../formats/digest-md5.ts';
 import { attempt, realPath, statOf } from '../../formats/optional-files.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 import { secretFileOf } from '../connection/client-logins.ts';
-import type { LocalBoard } from '../setup/local-board.ts';
+import type { LocalBoard } from './local-board.ts';
 
 /** Starts a file that these commands have created. */
 export const JAAS_HEADING = '// Written by picket. picket leave deletes this file.\n';

@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import { attempt } from '../../formats/optional-files.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
-import { writeEdit } from '../common/config-editor.ts';
-import type { LocalBoard } from '../setup/local-board.ts';
+import { writeEdit } from './config-editor.ts';
+import type { LocalBoard } from './local-board.ts';
 
 /** The file from before an unfinished change. Undefined if it has been edited since. */
 export function readUndo({ file }: LocalBoard): Buffer | undefined {

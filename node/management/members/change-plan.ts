@@ -16,7 +16,7 @@ import {
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { isLoopback } from '../../net/names.ts';
-import { CommandError } from '../common/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 
 export interface Change {
   readonly leaving?: number | undefined;

@@ -15,8 +15,8 @@ import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts
 import { serversOf, versionOf } from '../../ensemble/reported-members.ts';
 import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
-import type { LocalServer } from './local-server.ts';
-import { findServerOn } from './processes.ts';
+import type { LocalServer } from '../board/local-server.ts';
+import { findServerOn } from '../board/processes.ts';
 
 /** The result of a query on a client port. */
 export interface Contact {

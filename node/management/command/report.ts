@@ -1,10 +1,11 @@
-/** Prints the errors and warnings of subcommands on stderr, with control characters escaped. */
+/** Prints the output, errors and warnings of subcommands, with control characters escaped. */
 import fs from 'node:fs';
+import process from 'node:process';
 import { ConfigError } from '../../config/config-error.ts';
 import { TextFileError } from '../../config/text-file.ts';
 import { printable } from '../../core/printable.ts';
-import { withPicketInvocation } from '../invocation.ts';
 import { CommandError } from './command-error.ts';
+import { withPicketInvocation } from './invocation.ts';
 
 const STDERR = 2;
 
@@ -24,6 +25,10 @@ export async function runCommand(
     notify(name, ...lines);
     return exitCode;
   }
+}
+
+export function print(...lines: readonly string[]): void {
+  process.stdout.write(`${withPicketInvocation(lines.map(printable).join('\n'))}\n`);
 }
 
 export function notify(name: string, ...lines: readonly string[]): void {

@@ -7,9 +7,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { realPath } from '../formats/optional-files.ts';
-import { shellQuote } from '../formats/shell-quote.ts';
-import { PACKAGE_DIR } from './package-files.ts';
+import { realPath } from '../../formats/optional-files.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { PACKAGE_DIR } from '../package-files.ts';
 
 const SUBCOMMANDS =
   'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt|members|' +

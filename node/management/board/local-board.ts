@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { ConfigError } from '../../config/config-error.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
 import { CA_FILE_KEY } from '../../config/keys/mqtt-tls-keys.ts';
 import {
@@ -33,14 +34,13 @@ import { OsDisk } from '../../log/os-disk.ts';
 import { removeIfExists, replaceFileSync } from '../../log/replace-file.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
 import { listDataFiles } from '../../offline/set-aside.ts';
-import { checkPortNumbers } from '../check/port-findings.ts';
-import { checkStores } from '../check/store-findings.ts';
-import { CommandError } from '../common/command-error.ts';
-import { editConfig, type FileEdit, isWritable, writeEdit } from '../common/config-editor.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
-import { warn } from '../common/report.ts';
+import { checkPortNumbers } from '../checks/port-findings.ts';
+import { checkStores } from '../checks/store-findings.ts';
+import { CommandError } from '../command/command-error.ts';
+import { warn } from '../command/report.ts';
 import { readLoginFile } from '../connection/client-logins.ts';
-import { findLocalServer, type LocalServer } from '../doctor/local-server.ts';
+import { editConfig, type FileEdit, isWritable, writeEdit } from './config-editor.ts';
+import { findLocalServer, type LocalServer } from './local-server.ts';
 
 /** Values by zoo.cfg key. Null removes a key. */
 export type Values = Readonly<Record<string, string | null>>;

@@ -5,10 +5,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ConfigError } from '../../config/config-error.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { attempt, listOrEmpty, readOrEmpty } from '../../formats/optional-files.ts';
-import { CONFIG_DEFAULT } from '../common/default-config.ts';
 
 export interface ProcessInfo {
   readonly pid: number;
