@@ -82,8 +82,6 @@ export interface ConfigReadResult extends Omit<LoadedConfig, 'warnings'> {
   readonly settings: Settings;
 }
 
-export const PLAYBOOK_BLOCK = /^# BEGIN picket\.cluster/m;
-
 /** Reads and validates a file. Throws ConfigError if it is invalid or unreadable. */
 export function loadConfigFile(
   file: string,
@@ -167,7 +165,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     dataLogDir,
     journal: readJournalConfig(settings),
     mayStartEmpty: settings.flag('db.autocreate', true),
-    isFromSetup: /^# Added by picket (init|join)\b/m.test(text) && !PLAYBOOK_BLOCK.test(text),
+    installation: installationOf(text),
     hasLeft: servers.length === 0 && /^# Before picket leave: \s*server\./m.test(text),
     ...readMemoryLimits(settings, availableMemory()),
     heartbeats: readHeartbeats(settings),
@@ -215,6 +213,11 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     (jaas) => checkQuorumJaas(config, jaas),
   ]);
   return { config, ownSid, findings, settings, note: reportUnusedKeys(settings) };
+}
+
+function installationOf(text: string): PeerConfig['installation'] {
+  if (/^# BEGIN picket\.cluster/m.test(text)) return 'ansible';
+  return /^# Added by picket (init|join)\b/m.test(text) ? 'init' : 'manual';
 }
 
 /** Whether this server's unidentified `server.N` line might set a client port or a role. */

@@ -200,8 +200,8 @@ export interface PeerConfig extends Membership {
   readonly mayStartEmpty: boolean;
   /** The text of the file, which may contain passwords. */
   readonly fileText?: Password;
-  /** `picket init` or `picket join` has written the file, and the playbooks have not adopted it. */
-  readonly isFromSetup: boolean;
+  /** Who maintains the file. The playbooks may adopt that of `picket init` or `picket join`. */
+  readonly installation: 'init' | 'ansible' | 'manual';
   /** `picket leave` has turned the server lines into comments, and the file has no new ones. */
   readonly hasLeft: boolean;
   /** Memory limit for the tree. The leader rejects requests that would exceed it. */

@@ -153,11 +153,12 @@ function explainOldCopy(config: PeerConfig, successor: SuccessorEnsemble): Obsta
     reason:
       `this server's ${OLD_COPY}, from before the ensemble changed its members, as reported by ` +
       `server ${successor.reportedBy}`,
-    remedy: config.isFromSetup
-      ? `to keep the data and rejoin, run picket leave --local --config ${file} and then ${join} ` +
-        'with an invitation from a member'
-      : `to keep the data and rejoin, put the current server lines into ${membersFile(config)}, ` +
-        `stop this server and run: picket set-aside ${file}`,
+    remedy:
+      config.installation === 'init'
+        ? `to keep the data and rejoin, run picket leave --local --config ${file} and then ${join} ` +
+          'with an invitation from a member'
+        : `to keep the data and rejoin, put the current server lines into ${membersFile(config)}, ` +
+          `stop this server and run: picket set-aside ${file}`,
   };
 }
 

@@ -405,14 +405,16 @@ export class ManagedRestore {
 
   /** A board that has lost its data may not find the source in its outdated zoo.cfg. */
   private joinCommand(id: string | null, sid: number): string {
-    const { file, isFromSetup, clientPort, secureClientPort } = this.config;
+    const { file, installation, clientPort, secureClientPort } = this.config;
     const line = this.known.servers.find((it) => it.sid === sid);
     const address =
       line &&
       (clientPort === 0 ? { ...line, port: secureClientPort } : clientAddressOf(line, clientPort));
     return [
       `sudo picket restore --manage-services --join ${id}`,
-      ...(isFromSetup && address ? [`--server ${shellQuote(formatHostPort(address))}`] : []),
+      ...(installation === 'init' && address
+        ? [`--server ${shellQuote(formatHostPort(address))}`]
+        : []),
       '--yes',
       ...(file === CONFIG_DEFAULT ? [] : ['--config FILE']),
     ].join(' ');

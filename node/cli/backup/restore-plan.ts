@@ -97,7 +97,7 @@ export function planSource(
   const servers = known.servers.map(
     (it): ServerSpec => (it.sid === config.sid ? { ...it, role: 'participant' } : it),
   );
-  const isStored = config.reconfigEnabled && (known.version > 0 || config.isFromSetup);
+  const isStored = config.reconfigEnabled && (known.version > 0 || config.installation === 'init');
   const configVersion = isStored ? makeZxid(epoch, 1) : 0;
   return {
     isSource: true,

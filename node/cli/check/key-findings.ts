@@ -43,8 +43,8 @@ export async function checkRunningKey({ config, settings }: ConfigReadResult): P
 
 /** Compares the digest with the login that `picket init` keeps beside zoo.cfg. */
 export function checkSuperLogin({ config, settings }: ConfigReadResult): void {
-  const { file, digestAlgorithm, superDigest, isFromSetup } = config;
-  if (!isFromSetup || digestAlgorithm === null || superDigest === undefined) return;
+  const { file, digestAlgorithm, superDigest, installation } = config;
+  if (installation !== 'init' || digestAlgorithm === null || superDigest === undefined) return;
   const loginFile = secretFileOf(file, 'super-login');
   const login = attempt(() => readSecret(loginFile, MQTT_LOGIN).text);
   if (login === undefined) return;

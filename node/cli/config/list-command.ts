@@ -2,7 +2,7 @@
 import path from 'node:path';
 import process from 'node:process';
 import { isCompared, SECRET_FILE_KEY } from '../../config/line-prints.ts';
-import { PLAYBOOK_BLOCK, readConfig, readConfigText } from '../../config/load-config.ts';
+import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { printable } from '../../core/printable.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { describeUnfinished } from '../../management/board/undo-file.ts';
@@ -55,7 +55,7 @@ export function runList(options: ListOptions): Promise<number> {
     );
     const pending = rows.filter((it) => it.differsOn.includes(sid)).map(({ key }) => key);
     const shared = rows.filter((it) => !it.isLocal && isCompared(it.key));
-    const isManaged = PLAYBOOK_BLOCK.test(text);
+    const isManaged = read.config.installation === 'ansible';
     const pasted = shared.flatMap(({ key, value, isHidden }) => {
       const isAccepted = attempt(() => checkKey(key, value === null, read) ?? true);
       if (unfinished || isManaged || isHidden || !isAccepted) return [];

@@ -7,12 +7,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
 import { CA_FILE_KEY } from '../../config/keys/mqtt-tls-keys.ts';
-import {
-  type ConfigReadResult,
-  PLAYBOOK_BLOCK,
-  readConfig,
-  readConfigText,
-} from '../../config/load-config.ts';
+import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
 import { isMembershipKey } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
@@ -77,11 +72,11 @@ export class LocalBoard {
     this.file = path.resolve(file);
     if (editsConfig && fs.existsSync(file) && !isWritable(this))
       throw new CommandError(`cannot change ${this.file}; run this command with sudo`);
-    if (editsConfig && PLAYBOOK_BLOCK.test(readConfigText(this.file))) {
+    const read = this.read();
+    if (editsConfig && read.config.installation === 'ansible') {
       const remedy = 'edit the inventory, and run the playbook reconfigure';
       throw new CommandError(`the Ansible playbooks manage this board; ${remedy}`);
     }
-    const read = this.read();
     if (read.config.dataDir === '') throw new ConfigError(read.findings.problems);
     if (editsConfig && read.config.dynamicConfigFile !== undefined)
       throw new CommandError(
