@@ -7,6 +7,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
+import { type Finding, type Findings, finding } from '../../admin/health/finding.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
@@ -32,7 +33,6 @@ import {
 import { isWorldReadable, listExposures } from '../../management/checks/exposures.ts';
 import { listInputFiles } from '../../management/checks/input-files.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { type Finding, type Findings, finding } from './finding.ts';
 
 type AccessCheck = readonly [file: string, mode: number];
 

@@ -1,5 +1,6 @@
 /** Finds members that are not where their server line leads: renames and outdated addresses. */
 import net from 'node:net';
+import { type Finding, finding } from '../../admin/health/finding.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { readOrEmpty } from '../../formats/optional-files.ts';
@@ -20,7 +21,6 @@ import {
   labelOf,
   listCallers,
 } from '../../server/renamed-boards.ts';
-import { type Finding, finding } from './finding.ts';
 import { isSilent } from './network-findings.ts';
 
 export interface StaleEntry {

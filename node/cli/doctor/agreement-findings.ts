@@ -1,6 +1,7 @@
 /** Compares members, security settings, keys, data, clocks and versions across the servers. */
 
 import path from 'node:path';
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { parseSoftware } from '../../client/srvr-response.ts';
 import { NOT_SET, SET, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
@@ -27,7 +28,6 @@ import {
 import { packageVersion } from '../../management/package-files.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { explainSplitBrain } from '../../runtime/data-advice.ts';
-import { type Findings, finding } from './finding.ts';
 
 /** One value for each server that reported it. */
 type Values = ReadonlyMap<number, string>;

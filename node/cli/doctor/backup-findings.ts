@@ -1,5 +1,6 @@
 /** Checks the age and the place of the ensemble's backups, if any server is set up to take them. */
 import fs from 'node:fs';
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import {
@@ -12,7 +13,6 @@ import type { LocalServer } from '../../management/board/local-server.ts';
 import type { Survey } from '../../management/members/survey.ts';
 import { type BackupTimes, readLastBackup } from '../../server/last-backup.ts';
 import { listBackups } from '../backup/backup-names.ts';
-import { type Findings, finding } from './finding.ts';
 
 /** The same limit as in the alert PicketBackupOld. */
 const AGE_MS_MAX = 2 * 86_400_000;

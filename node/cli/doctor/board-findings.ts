@@ -9,13 +9,13 @@ import { traceReads } from '../../../firmware-host/signals/kernel-files.ts';
 import type { SignalName } from '../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
 import type { RunProgram } from '../../../firmware-host/signals/sources/vcgencmd.ts';
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import { RunDirectoryFaultStore } from '../../runtime/board/fault-store.ts';
 import { type BoardInspection, inspectBoard } from '../board/board-inspection.ts';
 import { READ_ONLY_REMEDY } from './disk-findings.ts';
-import { type Findings, finding } from './finding.ts';
 
 export interface SensorSource {
   /** A path, or a command line. */

@@ -7,6 +7,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { gzipSync } from 'node:zlib';
+import type { Finding } from '../../admin/health/finding.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { WHOLE_FILE_KEY } from '../../config/config-error.ts';
 import { configText } from '../../config/config-text.ts';
@@ -29,7 +30,6 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { hasResponded, QUERY_TIMEOUT_MS, type Survey } from '../../management/members/survey.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
 import type { Examination } from './examination.ts';
-import type { Finding } from './finding.ts';
 import { reportLines } from './report-text.ts';
 import { packTar } from './tar.ts';
 

@@ -1,19 +1,20 @@
 /**
  * Converts the findings of `picket check`, with severities that reflect their effect on this board.
  */
-import { type ConfigProblem, formatProblem } from '../../config/config-error.ts';
-import { canonicalKey, findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
-import type { ConfigReadResult } from '../../config/load-config.ts';
-import type { PeerConfig } from '../../config/peer-config.ts';
-import { domainLines } from '../check/check-command.ts';
-import { powerWarnings } from '../check/power-warnings.ts';
+
 import {
   type Finding,
   type FindingCode,
   type Findings,
   finding,
   type Severity,
-} from './finding.ts';
+} from '../../admin/health/finding.ts';
+import { type ConfigProblem, formatProblem } from '../../config/config-error.ts';
+import { canonicalKey, findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { domainLines } from '../check/check-command.ts';
+import { powerWarnings } from '../check/power-warnings.ts';
 
 type Rating = readonly [severity: Severity, code: FindingCode, remedy?: string];
 

@@ -3,6 +3,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { listDamagedFiles, readRepairCount } from '../../log/damaged-files.ts';
@@ -16,7 +17,6 @@ import { Quarantine } from '../../replica/quarantine.ts';
 import { isDamage, refuseRepair } from '../../replica/repair/damage-survey.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { verifyData } from '../log/verify.ts';
-import { type Findings, finding } from './finding.ts';
 
 /** The free space that even a small tree needs: see docs/reference/storage.md. */
 const FREE_BYTES_MIN = 100e6;

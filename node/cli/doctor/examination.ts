@@ -1,5 +1,12 @@
 /** Runs all checks of `picket doctor`, and assembles the report that `--json` prints. */
 
+import {
+  type Finding,
+  type FindingCode,
+  type Findings,
+  finding,
+  rankFindings,
+} from '../../admin/health/finding.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
@@ -34,7 +41,6 @@ import { backupFindings } from './backup-findings.ts';
 import { type BoardExamination, boardFindings, examineBoard } from './board-findings.ts';
 import { configFindings, toFinding } from './config-findings.ts';
 import { dataFindings, diskFindings } from './disk-findings.ts';
-import { type Finding, type FindingCode, type Findings, finding, rankFindings } from './finding.ts';
 import { firewallFindings } from './firewall-findings.ts';
 import { type FlushResult, flushFindings, testFlushes } from './flush-test.ts';
 import { idFindings, mtuFindings, nameFindings, reachabilityFindings } from './network-findings.ts';

@@ -5,9 +5,9 @@
  * individually, not evaluated as a chain.
  */
 
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import { isEnsembleHealthy, type Survey } from '../../management/members/survey.ts';
-import { type Findings, finding } from './finding.ts';
 
 const DENIES = /-j (DROP|REJECT)\b|\b(drop|reject)\b/;
 const ACCEPTS = /-j ACCEPT\b|\baccept\b/;

@@ -3,11 +3,11 @@ import fs from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { journalDirectoryOf } from '../../log/layout.ts';
-import { type Findings, finding } from './finding.ts';
 
 export type FlushResult =
   | { readonly count: number; readonly medianMs: number; readonly maxMs: number }

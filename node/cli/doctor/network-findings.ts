@@ -1,4 +1,6 @@
 /** Diagnoses problems with host names, server ids and ports from the results of survey.ts. */
+
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
@@ -17,7 +19,6 @@ import {
 } from '../../management/members/survey.ts';
 import { isLoopback } from '../../net/names.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
-import { type Findings, finding } from './finding.ts';
 
 const CLONE_REMEDY =
   "write that board's own id into its myid file. If its card is a clone, also run " +

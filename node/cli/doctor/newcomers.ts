@@ -2,6 +2,8 @@
  * Finds the boards that answer at a member's address, but take no part in its ensemble:
  * after `picket init` on a new card, or from an old image of their card.
  */
+
+import { type Finding, finding } from '../../admin/health/finding.ts';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
@@ -13,7 +15,6 @@ import { indexViews, type Member, type Survey, viewOf } from '../../management/m
 import { unlessUnreadable } from '../../offline/picket-data.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { EXPECTED_ELSEWHERE, isDeliberate, NEWCOMER_REMEDY } from '../../runtime/data-advice.ts';
-import { type Finding, finding } from './finding.ts';
 
 export interface Newcomers {
   readonly findings: readonly Finding[];

@@ -1,11 +1,12 @@
 /** The text output of `picket doctor`: the findings, and then what was measured. */
+
+import type { Finding } from '../../admin/health/finding.ts';
 import { formatHeartbeatTimeout } from '../../core/boards/board-format.ts';
 import { printable } from '../../core/printable.ts';
 import { formatReading } from '../board/board-text.ts';
 import { formatTable } from '../common/table-lines.ts';
 import type { SensorSource } from './board-findings.ts';
 import type { DoctorReport } from './examination.ts';
-import type { Finding } from './finding.ts';
 import type { FlushResult } from './flush-test.ts';
 
 const NO_VALUE = '–';

@@ -1,11 +1,10 @@
 /** Explains the state of the local server's process and ports, and what the servers report. */
 
-import path from 'node:path';
 import { hostLockName } from '../../../firmware-host/host/host-lock.ts';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
+import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
-import { sharedSettings } from '../../config/config-text.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import { formatVolatileStorage, VOLATILE_VOTER_REASON } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
@@ -19,9 +18,8 @@ import { isMisledByOutsider, isStoppedOldCopy } from '../../ensemble/outsiders.t
 import { probePort } from '../../ensemble/probe-port.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
 import { versionOf } from '../../ensemble/reported-members.ts';
-import { readOrEmpty, statOf } from '../../formats/optional-files.ts';
+import { readOrEmpty } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { SERVER_SOCKET } from '../../log/layout.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
 import { describeProcess, findServerOn } from '../../management/board/processes.ts';
@@ -34,8 +32,7 @@ import {
   viewOf,
 } from '../../management/members/survey.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
-import { MEMBER_KEY } from './agreement-findings.ts';
-import { type Findings, finding } from './finding.ts';
+import { changeFindings } from './change-findings.ts';
 import { RUN_DOCTOR_THERE } from './network-findings.ts';
 
 const TREE_WARNING_SHARE = 0.8;
@@ -49,7 +46,6 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
 const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/operate/recovery.md';
-const RESTART = 'run sudo picket restart';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
   const { config, sid, process, unit } = local;
@@ -134,32 +130,6 @@ function describeExit(unit: Unit): { text: string; remedy?: string } | undefined
   return entry === undefined
     ? { text }
     : { text: `${text}: ${entry.meaning}`, remedy: entry.remedy };
-}
-
-/** Finds files that have changed since the server read them. */
-function* changeFindings({ config }: LocalServer, { own }: Survey): Findings {
-  const running = viewOf(own)?.settings;
-  const written = sharedSettings(config);
-  // The members of a reconfiguration are in the journal, which may be unreadable.
-  const hasMembersInFile = viewOf(own)?.reconfigured === undefined;
-  // An older server reports fewer settings.
-  const keys = Object.keys({ ...running, ...written }).filter((key) =>
-    MEMBER_KEY.test(key) ? hasMembersInFile : running?.[key] !== undefined,
-  );
-  const changed = keys.filter((key) => running !== undefined && running[key] !== written[key]);
-  if (changed.length > 0) {
-    const text = `${config.file} has changed since the server started: ${changed.join(', ')}`;
-    yield finding('warning', 'restart-needed', text, RESTART);
-  }
-  const startedAtMs = statOf(path.join(config.dataDir, SERVER_SOCKET))?.mtimeMs ?? Infinity;
-  // A server reloads its clients' users, but not the logins between servers.
-  const jaasFile = config.quorumSecurity.sasl === 'off' ? undefined : config.sasl.jaasFile;
-  for (const file of [config.clusterKeyFile, config.secondClusterKeyFile, jaasFile]) {
-    const changedAtMs = file === undefined ? 0 : (statOf(file)?.mtimeMs ?? 0);
-    if (changedAtMs <= startedAtMs || changedAtMs > Date.now()) continue;
-    const text = `${file} has changed since the server started, which still uses the old contents`;
-    yield finding('warning', 'restart-needed', text, `compare it on all boards, then ${RESTART}`);
-  }
 }
 
 /** Names the processes that hold the ports which the local server needs. */

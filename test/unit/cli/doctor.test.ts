@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { FINDING_CODES, finding, rankFindings } from '../../../node/admin/health/finding.ts';
 import { unreportedFindings } from '../../../node/cli/doctor/agreement-findings.ts';
 import { redactText } from '../../../node/cli/doctor/bundle.ts';
-import { FINDING_CODES, finding, rankFindings } from '../../../node/cli/doctor/finding.ts';
 import { flushFindings } from '../../../node/cli/doctor/flush-test.ts';
 import { sharedSettings } from '../../../node/config/config-text.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';

@@ -14,6 +14,7 @@ export const FINDING_CODES = [
   'duplicate-id',
   'config',
   'link-down',
+  'no-address',
   'name',
   'own-address',
   'mtu',
