@@ -4,9 +4,9 @@
  */
 
 import type { BrdsResponse, VotersView } from '../admin/words/boards.ts';
+import { pickBoardDetails } from '../core/boards/board-details.ts';
 import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts';
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../core/boards/board-report.ts';
-import { pickLinkProtection } from '../core/boards/cluster-tls.ts';
 import type { CriticalDomain } from '../core/boards/domains.ts';
 import { DATA_STATES, RESTART_OUTCOMES } from '../core/boards/self-care.ts';
 import { BRIDGE_STATES, parseRetained } from '../core/bridge-report.ts';
@@ -123,7 +123,7 @@ function decodeBoard(value: unknown): BoardView | null {
     celsius: typeof celsius === 'number' ? celsius : null,
     card: decodeText(card) || null,
     facts: decodeFacts(facts),
-    ...pickLinkProtection(rest),
+    ...pickBoardDetails(rest),
     ...decodeDomains(rest),
     behind: integerOf(behind),
     isSpare: typeof isSpare === 'boolean' ? isSpare : null,

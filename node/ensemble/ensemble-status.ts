@@ -13,12 +13,12 @@ import { NO_VOTE_RISK } from '../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.ts';
 import { relationOf } from '../core/zab/identity.ts';
-import { clientAddressOf, isLoopbackHost } from '../core/zab/membership/client-address.ts';
 import { majorityVerifier } from '../core/zab/quorum-verifier.ts';
 import { OLD_COPY } from '../replica/start-decision.ts';
 import { type BridgeStatus, collectBridges } from './bridge-status.ts';
 import { classifyOutsider, explainOutsider, type Outsider } from './outsiders.ts';
 import { lookupErrorsOf, queryServer, type StatusResponse, srvrOf } from './query-server.ts';
+import { endpointOf } from './reported-members.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
   /** Time since the board's health last changed. */
@@ -143,25 +143,6 @@ export async function queryEnsembleStatus(
     ...(view.heartbeat && { heartbeat: view.heartbeat }),
     ...(view.automaticVoters && { automaticVoters: view.automaticVoters }),
   };
-}
-
-/**
- * Returns the endpoint of another board, with the TLS settings and logins of `server`. `view` is
- * the response of `server`. If the board's port is unknown, it defaults to that of `server`.
- */
-export function endpointOf(
-  board: Pick<BoardView, 'host' | 'clientHost' | 'clientPort' | 'secureClientPort'>,
-  view: BrdsResponse,
-  server: Endpoint,
-): Endpoint {
-  const asked = view.boards.find(({ sid }) => sid === view.askedSid);
-  const hasPortUnification = asked?.clientPort === server.port;
-  if (server.isSecure && !hasPortUnification) {
-    return { ...server, host: board.host, port: board.secureClientPort ?? server.port };
-  }
-  // A board with the same host as the queried server is wherever that server is.
-  const isRemote = !isLoopbackHost(board.host === asked?.host ? server.host : board.host);
-  return { ...server, ...clientAddressOf(board, server.port, isRemote) };
 }
 
 /** Whether a voter counts toward the tolerated failures. A leader needs no new connections. */

@@ -5,13 +5,13 @@ import { sendFourLetterWord } from '../client/four-letter-word.ts';
 import { parseSrvr } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { isServingRole } from '../core/boards/board-report.ts';
-import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import type { Configuration } from '../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../core/zab/membership/server-line.ts';
 import type { LookupError } from '../names/lookup-error.ts';
 import { findLookupError } from '../names/resolver.ts';
 import { probePort } from './probe-port.ts';
 import { queryServer } from './query-server.ts';
+import { endpointOf } from './reported-members.ts';
 
 export interface Report {
   readonly endpoint: Endpoint;
@@ -33,6 +33,7 @@ export class MemberQueries {
   private readonly named = new Map<number, Endpoint>();
   /** The host at which a named server reaches each member. It may not be the stored one. */
   protected readonly reportedHosts = new Map<number, string>();
+  private firstView: BrdsResponse | undefined;
 
   constructor(hosts: readonly Endpoint[]) {
     this.hosts = hosts;
@@ -44,6 +45,7 @@ export class MemberQueries {
       unknown.map(async (endpoint) => {
         const response = await queryServer(endpoint);
         if (response.kind !== 'boards') return;
+        if (endpoint === this.hosts[0]) this.firstView = response.boards;
         this.named.set(response.boards.askedSid, endpoint);
         for (const { sid, host } of response.boards.boards) this.reportedHosts.set(sid, host);
       }),
@@ -99,14 +101,9 @@ export class MemberQueries {
     ).catch(() => atListed);
   }
 
-  /**
-   * Finds a server's client address. A `server.N` line never has the secure port and may lack the
-   * plain one, so the port defaults to that of the first server that the user named.
-   */
   protected endpointOf(server: ServerSpec): Endpoint {
     const [first = { host: server.host, port: 0 }] = this.hosts;
-    const { host, port } = clientAddressOf(server, first.port);
-    return { ...first, host, port: first.isSecure ? first.port : port };
+    return endpointOf(server, this.firstView, first);
   }
 }
 

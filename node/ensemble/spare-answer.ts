@@ -7,15 +7,11 @@ import type { BrdsResponse } from '../admin/words/boards.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { resolveBoardName } from '../core/boards/board-name.ts';
 import type { BoardRole } from '../core/boards/board-report.ts';
-import {
-  type BoardStatus,
-  type EnsembleStatus,
-  endpointOf,
-  queryEnsembleStatus,
-} from './ensemble-status.ts';
+import { type BoardStatus, type EnsembleStatus, queryEnsembleStatus } from './ensemble-status.ts';
 import { queryAny } from './query-any.ts';
 import { type NoResponse, queryServer } from './query-server.ts';
 import { computeRemainingQuorum, type RemainingQuorum } from './remaining-quorum.ts';
+import { endpointOf } from './reported-members.ts';
 
 export interface SpareAnswer extends RemainingQuorum {
   readonly sid: number;

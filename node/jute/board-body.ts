@@ -3,6 +3,7 @@
  * are ignored. They are sent only to peers that have announced support.
  */
 
+import { type BoardDetails, pickBoardDetails } from '../core/boards/board-details.ts';
 import { parseBoardFacts } from '../core/boards/board-facts.ts';
 import {
   BOARD_ROLES,
@@ -15,7 +16,6 @@ import {
   type VoterSummary,
   type VotingReport,
 } from '../core/boards/board-report.ts';
-import { type LinkProtection, pickLinkProtection } from '../core/boards/cluster-tls.ts';
 import { parseReason } from '../core/boards/failover-risks.ts';
 import { parseServerStats, type ServerStats } from '../core/boards/server-stats.ts';
 import type { BoardsMessage } from '../core/zab/messages.ts';
@@ -50,7 +50,7 @@ export function decodeBoardBody(bytes: Uint8Array): BoardReport {
     celsius: readNumberOrNull(fields, 'celsius'),
     card: readText(fields, 'card'),
     facts: parseBoardFacts(fields.get('facts')),
-    ...readLinkProtection(fields),
+    ...readBoardDetails(fields),
     zxid: readCount(fields, 'zxid'),
     asksToGo: fields.get('asksToGo') === true,
     ends: readList(fields, 'ends').map((item) => readHalt(toFieldMap(item))),
@@ -128,7 +128,7 @@ function readSummary(fields: ReadonlyMap<string, unknown>): BoardSummary {
     celsius: readNumberOrNull(fields, 'celsius'),
     card: typeof card === 'string' ? truncate(card) : null,
     facts: parseBoardFacts(fields.get('facts')),
-    ...readLinkProtection(fields),
+    ...readBoardDetails(fields),
     behind: readNumberOrNull(fields, 'behind'),
     boot: readText(fields, 'boot') || null,
     isSpare: fields.get('isSpare') === true,
@@ -141,8 +141,8 @@ function readStats(fields: ReadonlyMap<string, unknown>): { stats?: ServerStats 
   return stats === null ? {} : { stats };
 }
 
-function readLinkProtection(fields: ReadonlyMap<string, unknown>): LinkProtection {
-  return pickLinkProtection(Object.fromEntries(fields));
+function readBoardDetails(fields: ReadonlyMap<string, unknown>): BoardDetails {
+  return pickBoardDetails(Object.fromEntries(fields));
 }
 
 function decode(bytes: Uint8Array): unknown {

@@ -13,12 +13,11 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
-import { serversOf, versionOf } from '../../ensemble/reported-members.ts';
+import { reportedDomains, serversOf, versionOf } from '../../ensemble/reported-members.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
-import { reportedDomains } from '../../management/members/change-plan.ts';
 import {
   type Contact,
   isEnsembleHealthy,

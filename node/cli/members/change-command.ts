@@ -13,18 +13,14 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { MembershipProblem, parseMembership } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { reportedDomains } from '../../ensemble/reported-members.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { notify } from '../../management/command/report.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
 import { runClientCommand } from '../../management/connection/failure.ts';
 import { resolveTarget } from '../../management/connection/target.ts';
-import {
-  findRisks,
-  planChange,
-  reportedDomains,
-  withSwappedHosts,
-} from '../../management/members/change-plan.ts';
+import { findRisks, planChange, withSwappedHosts } from '../../management/members/change-plan.ts';
 import { EnsembleAccess } from '../../management/members/ensemble-access.ts';
 import {
   awaitCaughtUp,

@@ -14,6 +14,7 @@ import {
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { reportedDomains } from '../../ensemble/reported-members.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { findForeignAddress, isSameAddress } from '../../management/board/addresses.ts';
@@ -23,12 +24,7 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { poll } from '../../management/command/poll.ts';
 import { notify, print } from '../../management/command/report.ts';
 import { toFailure } from '../../management/connection/failure.ts';
-import {
-  findRisks,
-  planChange,
-  reportedDomains,
-  type Step,
-} from '../../management/members/change-plan.ts';
+import { findRisks, planChange, type Step } from '../../management/members/change-plan.ts';
 import type { EnsembleAccess } from '../../management/members/ensemble-access.ts';
 import {
   accessEnsemble,

@@ -25,7 +25,7 @@ import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
 import { isMisledByOutsider, isStoppedOldCopy } from '../../ensemble/outsiders.ts';
-import { reportedDomains } from '../../management/members/change-plan.ts';
+import { reportedDomains } from '../../ensemble/reported-members.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { OLD_COPY } from '../../replica/start-decision.ts';
 import {

@@ -1,7 +1,7 @@
 /** The health reports that servers exchange, and the ensemble view that is built from them. */
 import type { Zxid } from '../zxid.ts';
+import type { BoardDetails } from './board-details.ts';
 import type { BoardFacts } from './board-facts.ts';
-import type { LinkProtection } from './cluster-tls.ts';
 import type { VoterStatus } from './self-care.ts';
 import type { ServerStats } from './server-stats.ts';
 
@@ -21,7 +21,7 @@ export interface BoardHalt {
 }
 
 /** A server's report on its own board. */
-export interface BoardReport extends LinkProtection {
+export interface BoardReport extends BoardDetails {
   readonly sid: number;
   /** The id of the server's incarnation, that is, the current run of its process. */
   readonly boot: string;
@@ -89,7 +89,7 @@ export function hasDurableStorage(
 }
 
 /** The status of one board, as the leader reports it to its learners. Null means unknown. */
-export interface BoardSummary extends LinkProtection {
+export interface BoardSummary extends BoardDetails {
   readonly sid: number;
   readonly role: BoardRole;
   readonly health: Health | null;
@@ -109,7 +109,7 @@ export interface BoardSummary extends LinkProtection {
 }
 
 /** One server of the ensemble, as known to the queried server. Null means unknown. */
-export interface BoardView extends LinkProtection {
+export interface BoardView extends BoardDetails {
   readonly sid: number;
   readonly host: string;
   /** The host of its plain client port, if that is not `host`. Absent up to version 0.3.0. */

@@ -9,6 +9,7 @@ import { formatHostPort, type HostPort, parseConnectString } from '../../client/
 import { createDial } from '../../client/dial.ts';
 import type { Logins } from '../../client/login.ts';
 import type { TlsOptions, TlsSource } from '../../client/tls-socket.ts';
+import type { ClientStores } from '../../client/tls-stores.ts';
 import type { Dial, Endpoint } from '../../client/transport.ts';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { JAAS_FILE_KEY, jaasPath } from '../../config/keys/sasl-keys.ts';
@@ -25,7 +26,6 @@ import {
   secretFileOf,
 } from './client-logins.ts';
 import { ClientProperties } from './client-properties.ts';
-import type { ClientStores } from './client-tls.ts';
 import type { ConnectionOptions } from './connection-options.ts';
 import { SERVER_DEFAULT } from './default-server.ts';
 import { explainIgnoredVariable } from './server-variable.ts';
@@ -175,7 +175,7 @@ function selectStores(
 }
 
 async function loadTls(stores: ClientStores, warn?: TargetContext['warn']): Promise<TlsSource> {
-  const { loadClientTls } = await import('./client-tls.ts');
+  const { loadClientTls } = await import('../../client/tls-stores.ts');
   const tls = await loadClientTls(stores, warn);
   if (typeof tls !== 'string') return tls;
   if (stores.isFromZooCfg) {

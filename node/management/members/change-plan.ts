@@ -4,7 +4,6 @@
  */
 
 import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
-import type { BoardView } from '../../core/boards/board-report.ts';
 import { analyzeDomains, type Domains, formatCriticalDomain } from '../../core/boards/domains.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import {
@@ -82,11 +81,6 @@ export function withSwappedHosts(
     return { ...server, host, ...(server.clientHost === server.host && { clientHost: host }) };
   });
   return { ...current, servers };
-}
-
-/** With automatic voters, a board's failure domains may be only in its own zoo.cfg. */
-export function reportedDomains(boards: readonly Pick<BoardView, 'sid' | 'domains'>[]): Domains {
-  return new Map(boards.map(({ sid, domains = {} }) => [sid, new Map(Object.entries(domains))]));
 }
 
 /** The reasons to refuse the steps unless they are forced. `undialable` voters add no tolerance. */

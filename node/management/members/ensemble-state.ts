@@ -12,6 +12,7 @@ import { sidsWithRole } from '../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
+import { reportedDomains } from '../../ensemble/reported-members.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { LocalBoard } from '../board/local-board.ts';
@@ -20,7 +21,6 @@ import { CommandError } from '../command/command-error.ts';
 import { poll } from '../command/poll.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import { resolveCommandTarget } from '../connection/target.ts';
-import { reportedDomains } from './change-plan.ts';
 import { EnsembleAccess } from './ensemble-access.ts';
 
 /** With root's logins: through `servers`, or by default through this board's server. */

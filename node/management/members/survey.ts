@@ -9,10 +9,9 @@ import type { Endpoint } from '../../client/transport.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
 import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
 import { errorCode } from '../../core/system-error.ts';
-import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { type PortState, probePort } from '../../ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
-import { serversOf, versionOf } from '../../ensemble/reported-members.ts';
+import { endpointOf, serversOf, versionOf } from '../../ensemble/reported-members.ts';
 import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
 import type { LocalServer } from '../board/local-server.ts';
@@ -183,9 +182,10 @@ async function contactMember(
   const port = endpoint.isSecure
     ? reported || neighbor?.secureClientPort
     : line.clientPort || neighbor?.clientPort;
-  const server = { ...line, host, clientPort: port || null };
-  const address = clientAddressOf(server, endpoint.port, !isOnThisMachine);
-  const contact = await contactServer({ ...endpoint, ...address });
+  const via = { ...endpoint, port: port || endpoint.port };
+  const contact = await contactServer(
+    endpointOf({ ...line, sid, host }, viewOf(own), via, !isOnThisMachine),
+  );
   const isShared = isOnThisMachine || servers.some((it) => it.sid !== sid && it.host === host);
   if (port || !isShared || viewOf(contact)?.askedSid === sid) return contact;
   // Accept the response if it cannot be from the local server, because the local server listens

@@ -1,11 +1,11 @@
 /** The summary of each board, which the leader derives from the reports and sends to learners. */
 
+import { pickBoardDetails } from '../../core/boards/board-details.ts';
 import {
   type BoardRole,
   type BoardSummary,
   isServingRole,
 } from '../../core/boards/board-report.ts';
-import { pickLinkProtection } from '../../core/boards/cluster-tls.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import { LAGGING } from '../../core/zab/leader/catch-up.ts';
 import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
@@ -55,7 +55,7 @@ export class BoardSummaries {
     const risks = this.risks.failoverRisks(linkRisks);
     return this.options.config.servers.map(({ sid }) => ({
       ...this.summarize(sid, learners.get(sid)),
-      ...pickLinkProtection({ failoverRisk: risks.get(sid) }),
+      ...pickBoardDetails({ failoverRisk: risks.get(sid) }),
       boot: this.known.latestIncarnations.get(sid) ?? null,
       isSpare: this.risks.isSpare(sid, linkRisks),
     }));
@@ -131,8 +131,8 @@ export class BoardSummaries {
     const lags = [received.behind, isObserver ? null : acked].filter((count) => count !== null);
     const behind = lags.length === 0 ? null : Math.min(...lags);
     const state = { health, reason, forMs: forMs + this.known.nowMs - received.atMs };
-    const protection = pickLinkProtection({ ...received.report, catchUp: undefined });
-    return { sid, role, ...state, celsius, card, facts, ...protection, behind };
+    const details = pickBoardDetails({ ...received.report, catchUp: undefined });
+    return { sid, role, ...state, celsius, card, facts, ...details, behind };
   }
 }
 

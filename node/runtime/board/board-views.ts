@@ -1,13 +1,13 @@
 /** Builds the `EnsembleView` that this server shows, and publishes its changes. */
 
 import type { ServerSpec } from '../../config/peer-config.ts';
+import { pickBoardDetails } from '../../core/boards/board-details.ts';
 import type {
   BoardRole,
   BoardSummary,
   BoardView,
   EnsembleView,
 } from '../../core/boards/board-report.ts';
-import { pickLinkProtection } from '../../core/boards/cluster-tls.ts';
 import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import type { BoardSummaries } from './board-summaries.ts';
 import type { KnownBoards } from './known-boards.ts';
@@ -123,7 +123,7 @@ export class BoardViews {
       host,
       ...(clientHost !== host && { clientHost }),
       clientPort: server.clientPort ?? null,
-      ...pickLinkProtection({ secureClientPort, failoverRisk: summary?.failoverRisk }),
+      ...pickBoardDetails({ secureClientPort, failoverRisk: summary?.failoverRisk }),
       isObserver: kind === 'observer',
     };
     const toWallClock = (forMs: number | null): number | null =>
@@ -137,7 +137,7 @@ export class BoardViews {
         celsius,
         card,
         facts,
-        ...this.local.linkProtection,
+        ...this.local.details,
         behind: summary?.behind ?? null,
         isSpare,
       };
@@ -163,7 +163,7 @@ export class BoardViews {
     const { role, health, reason, forMs, celsius, card, facts, behind, isSpare } = summary;
     const sinceMs = health === 'sound' ? null : toWallClock(forMs);
     const state = { role, health, reason, sinceMs, celsius, card, facts };
-    return { ...identity, ...state, ...pickLinkProtection(summary), behind, isSpare };
+    return { ...identity, ...state, ...pickBoardDetails(summary), behind, isSpare };
   }
 
   private get ownRole(): BoardRole {

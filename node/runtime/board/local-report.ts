@@ -1,5 +1,6 @@
 /** This board's own health, and the report that it sends. */
 
+import { type BoardDetails, pickBoardDetails } from '../../core/boards/board-details.ts';
 import { VOLATILE_VOTER_REASON } from '../../core/boards/board-format.ts';
 import {
   type BoardReport,
@@ -7,7 +8,6 @@ import {
   type Health,
   hasDurableStorage,
 } from '../../core/boards/board-report.ts';
-import { type LinkProtection, pickLinkProtection } from '../../core/boards/cluster-tls.ts';
 import type { KnownBoards } from './known-boards.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
 import type { BoardReportsOptions } from './report-options.ts';
@@ -66,7 +66,7 @@ export class LocalReport {
       forMs,
       celsius,
       ...board,
-      ...this.linkProtection,
+      ...this.details,
       ...this.voters.reportFields,
       ends,
     };
@@ -74,13 +74,13 @@ export class LocalReport {
 
   ownSummary(): Omit<ReportedSummary, 'role'> {
     const { sid, health, reason, forMs, celsius, card, facts } = this.report();
-    return { sid, health, reason, forMs, celsius, card, facts, ...this.linkProtection, behind: 0 };
+    return { sid, health, reason, forMs, celsius, card, facts, ...this.details, behind: 0 };
   }
 
-  get linkProtection(): LinkProtection {
+  get details(): BoardDetails {
     const { config, isEncrypted, certificates, volatileStorage } = this.options;
     const data = this.options.data?.();
-    return pickLinkProtection({
+    return pickBoardDetails({
       secureClientPort: config.secureClientPort,
       clusterTls: config.clusterTls,
       isEncrypted: isEncrypted(),

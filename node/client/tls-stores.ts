@@ -1,8 +1,9 @@
 /** Turns key and trust stores into a client's TLS options. Loaded only when TLS is used. */
-import type { TlsOptions, TlsSource } from '../../client/tls-socket.ts';
-import type { TlsConfig } from '../../config/keys/tls-keys.ts';
-import { loadCredentials, RELOAD_INTERVAL_MS, type TlsMaterial } from '../../tls/credentials.ts';
-import { checkHost } from '../../tls/dial.ts';
+
+import type { TlsConfig } from '../config/keys/tls-keys.ts';
+import { loadCredentials, RELOAD_INTERVAL_MS, type TlsMaterial } from '../tls/credentials.ts';
+import { checkHost } from '../tls/dial.ts';
+import type { TlsOptions, TlsSource } from './tls-socket.ts';
 
 export interface ClientStores {
   readonly config: TlsConfig;

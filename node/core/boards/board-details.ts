@@ -1,0 +1,61 @@
+/** What is reported about a server's links, TLS, storage and sensors. */
+import { type CertificateExpiry, parseCertificateExpiries } from '../certificate-expiry.ts';
+import { CLUSTER_TLS_STAGES, type ClusterTlsStage } from './cluster-tls.ts';
+import { type FailedDial, parseFailedDials, parseReason } from './failover-risks.ts';
+import { RESTART_OUTCOMES, type RestartOutcome } from './self-care.ts';
+
+/** An absent field is unknown. */
+export interface BoardDetails {
+  /** Reported here because other servers cannot read it from the `server.N` line. */
+  readonly secureClientPort?: number;
+  readonly clusterTls?: ClusterTlsStage;
+  /** Whether all its links to other servers are encrypted, by cluster key or certificate. */
+  readonly isEncrypted?: boolean;
+  /** From its key stores and trust stores, earliest first. */
+  readonly certificates?: readonly CertificateExpiry[];
+  /** The online voters that it cannot dial; absent if none. */
+  readonly failedDials?: readonly FailedDial[];
+  /** Why the next election cannot rely on this online voter; absent if it can. */
+  readonly failoverRisk?: string;
+  /** What holds its data, such as `tmpfs`, if a power loss erases it. */
+  readonly volatileStorage?: string;
+  /** What is wrong with its files; absent while they are intact. */
+  readonly dataProblem?: string;
+  /** Absent unless the damage would stop a restart. */
+  readonly onRestart?: RestartOutcome;
+  /** Which of its board's signals are lost, and why; absent if none. */
+  readonly sensorProblem?: string;
+  /** How far it has caught up with the leader, or why that failed; absent once it serves. */
+  readonly catchUp?: string;
+}
+
+/** Copies the valid fields from a report, which may be untrusted. */
+export function pickBoardDetails(
+  report: Partial<Record<keyof BoardDetails, unknown>>,
+): BoardDetails {
+  const { secureClientPort: port } = report;
+  const isPort = typeof port === 'number' && Number.isInteger(port) && port > 0 && port <= 65_535;
+  const clusterTls = CLUSTER_TLS_STAGES.find((stage) => stage === report.clusterTls);
+  const { isEncrypted } = report;
+  const certificates = parseCertificateExpiries(report.certificates);
+  const failedDials = parseFailedDials(report.failedDials);
+  const failoverRisk = parseReason(report.failoverRisk);
+  const volatileStorage = parseReason(report.volatileStorage);
+  const dataProblem = parseReason(report.dataProblem);
+  const onRestart = RESTART_OUTCOMES.find((outcome) => outcome === report.onRestart);
+  const sensorProblem = parseReason(report.sensorProblem);
+  const catchUp = parseReason(report.catchUp);
+  return {
+    ...(isPort ? { secureClientPort: port } : {}),
+    ...(clusterTls === undefined ? {} : { clusterTls }),
+    ...(typeof isEncrypted === 'boolean' ? { isEncrypted } : {}),
+    ...(certificates.length === 0 ? {} : { certificates }),
+    ...(failedDials.length === 0 ? {} : { failedDials }),
+    ...(failoverRisk === '' ? {} : { failoverRisk }),
+    ...(volatileStorage === '' ? {} : { volatileStorage }),
+    ...(dataProblem === '' ? {} : { dataProblem }),
+    ...(onRestart === undefined ? {} : { onRestart }),
+    ...(sensorProblem === '' ? {} : { sensorProblem }),
+    ...(catchUp === '' ? {} : { catchUp }),
+  };
+}
