@@ -8,7 +8,7 @@ import { sendFourLetterWord } from '../client/four-letter-word.ts';
 import { parseSrvr } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { printable } from '../core/printable.ts';
-import { LAGGING } from '../core/zab/leader/catch-up.ts';
+import { parseFields } from '../formats/json.ts';
 
 const TIMEOUT_MS = 1000;
 const REASON_LENGTH_MAX = 400;
@@ -25,13 +25,15 @@ export async function queryRefusalReason(
   if ('syscall' in failure && failure.syscall !== 'read' && failure.syscall !== 'write') {
     return failure.message;
   }
-  const response = await sendFourLetterWord('srvr', { ...server, timeoutMs: TIMEOUT_MS, signal });
+  const request = { ...server, timeoutMs: TIMEOUT_MS, signal };
+  const response = await sendFourLetterWord('srvr', request);
   const { kind, mode, reason } = parseSrvr(Buffer.from(response, 'latin1').toString());
   if (mode === 'read-only') {
     return 'the server has no quorum and accepts only read-only clients';
   }
   if (kind !== 'notServing') return failure.message;
-  if (reason === LAGGING) return `the server is ${LAGGING}`;
+  // A server that is too far behind has a leader.
+  const { leaderSid } = parseFields(reason ? await sendFourLetterWord('brds', request) : '');
   const detail = reason === undefined ? '' : ` (${printable(reason.slice(0, REASON_LENGTH_MAX))})`;
-  return `the server has no quorum${detail}`;
+  return `the server ${typeof leaderSid === 'number' ? 'is not serving' : 'has no quorum'}${detail}`;
 }

@@ -21,9 +21,76 @@ export function playbookCommand(playbook: string): string {
   return `ansible-playbook -K -i inventory.ini picket.cluster.${playbook}`;
 }
 
-/** `settings` are KEY=VALUE words that `picket config set` accepts. Ends with the command. */
+/** `settings` are KEY=VALUE words, for keys that have no inventory variable of their own. */
 export function settingRemedy(site: Site, settings: string, where = 'on each board'): string {
+  if (site.installation !== 'ansible')
+    return `run ${where}: ${boardCommand(site, `config set ${settings}`)}`;
+  const entries = JSON.stringify(
+    Object.fromEntries(settings.split(' ').map((it) => it.split('='))),
+  );
+  return `add ${entries} to the inventory's picket_settings, and run: ${playbookCommand('site')}`;
+}
+
+/** After a manual setup, it is unknown what starts the server, so the command only says when. */
+export function recoverCommand(site: Site): string {
+  return boardCommand(
+    site,
+    site.installation === 'manual' ? 'recover' : 'recover --manage-services',
+  );
+}
+
+/** For a member that is to copy the tree anew. */
+export function setAsideRemedy(site: Site): string {
+  const command = boardCommand(site, 'set-aside');
+  return site.installation === 'manual' || path.resolve(site.file) !== CONFIG_DEFAULT
+    ? `stop the server and run: ${command}`
+    : `run: sudo systemctl stop picket && ${command} && sudo systemctl start picket`;
+}
+
+/**
+ * For a board whose data and server lines are not the ensemble's. The data is set aside. `site` has
+ * the ensemble's kind of installation, and `own` is the board's.
+ */
+export function rejoinRemedy(site: Site, isMember: boolean, own = site.installation): string {
+  const [setAside, leave] = ['set-aside', 'leave --local'].map((it) => boardCommand(site, it));
+  switch (site.installation) {
+    case 'init':
+      return `run: ${leave}; then ${joinSteps(site, isMember)}`;
+    case 'ansible':
+      return (
+        `run: ${own === 'init' ? leave : `sudo systemctl stop picket && ${setAside}`}; then, with ` +
+        `the board in the inventory, run: ${playbookCommand(isMember ? 'site' : 'reconfigure')}`
+      );
+    case 'manual':
+      return (
+        `put the current server lines into its configuration, stop the server and run: ` +
+        `${setAside}; then ${isMember ? 'start it' : 'add it: see docs/setups/reconfiguration.md'}`
+      );
+  }
+}
+
+export function newCardRemedy(site: Site): string {
+  const steps = {
+    init: `install Picket on a new one, and ${joinSteps(site, true)}`,
+    ansible: `insert a new one, and run: ${playbookCommand('site')}`,
+    manual: 'see docs/operate/recovery.md, "Replacing a disk"',
+  };
+  return `if its card is dead, ${steps[site.installation]}`;
+}
+
+export function serverLinesRemedy(site: Site): string {
   return site.installation === 'ansible'
-    ? `put ${settings} into the inventory's picket_settings, and run: ${playbookCommand('site')}`
-    : `run ${where}: ${boardCommand(site, `config set ${settings}`)}`;
+    ? `run: ${playbookCommand('reconfigure')}`
+    : `use the same server.N lines everywhere, and then run: ${boardCommand(site, 'restart')}`;
+}
+
+export function upgradeRemedy(site: Site): string {
+  return site.installation === 'ansible'
+    ? `run: ${playbookCommand('upgrade')}`
+    : `install the new version on each board, and run there: ${boardCommand(site, 'restart')}`;
+}
+
+function joinSteps(site: Site, isMember: boolean): string {
+  const join = boardCommand(site, `join ${isMember ? '--replace ' : ''}HOST/SECRET`);
+  return `run on a member: sudo picket invite; then use its invitation on the board: ${join}`;
 }

@@ -12,6 +12,7 @@ import { DATA_STATES, RESTART_OUTCOMES } from '../core/boards/self-care.ts';
 import { BRIDGE_STATES, parseRetained } from '../core/bridge-report.ts';
 import { replaceControlCharacters } from '../core/printable.ts';
 import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
+import { AWAITING_ALL_SERVERS } from '../core/zab/amnesia.ts';
 import { isEnsembleIdText } from '../core/zab/identity.ts';
 import { parseVoterList, type VoterList } from '../core/zab/voter-list.ts';
 import {
@@ -29,11 +30,12 @@ const TEXT_MAX = 300;
 /** Larger than TEXT_MAX, because a reason may list many servers. */
 const REASON_MAX = 1000;
 const PORT_MAX = 65_535;
+const OLDER_OBSTACLE = /^(?<reason>this server's data [^;]*); (?<remedy>.*)/;
 
 /** Returns null if the text is not a `brds` response. */
 export function decodeBoards(text: string): BrdsResponse | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseFields(text);
-  const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
+  const { askedSid, leaderSid, boards, mayFail, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers, splitBrain, previousIds, lastBackupSeconds: backedUp } = view;
   const { keyTestedSids: tested, isFromBackup, isExpectedElsewhere } = view;
   const { lastExternalBackupSeconds: backedUpExternally } = view;
@@ -73,7 +75,9 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeSettings(view, 'lines'),
     ...(lastBackupSeconds === null ? {} : { lastBackupSeconds }),
     ...(lastExternalBackupSeconds === null ? {} : { lastExternalBackupSeconds }),
-    ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
+    ...decodeWait(view),
+    ...decodeSite(view),
+    ...decodeTree(view),
     ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
     ...(tested === undefined ? {} : { keyTestedSids: decodeList(tested, decodeSid) }),
     ...(isEnsembleIdText(ensembleId) ? { ensembleId } : {}),
@@ -227,9 +231,36 @@ function decodeAutomaticVoters({
   };
 }
 
-function decodeRefusals({ refusals }: JsonObject): Pick<BrdsResponse, 'refusals'> {
+/** Up to 0.5.0, only the text says what a server waits for. */
+function decodeWait({ waitsFor: text, obstacle, isFounding }: JsonObject): Partial<BrdsResponse> {
+  if (text === undefined) return {};
+  const waitsFor = textOf(text, REASON_MAX);
+  const isOlder = isFounding === undefined;
+  const parts = fieldsOf(isOlder ? OLDER_OBSTACLE.exec(waitsFor)?.groups : obstacle);
+  const [reason, remedy] = ['reason', 'remedy'].map((name) => textOf(parts[name], REASON_MAX));
+  return {
+    waitsFor,
+    isFounding: isOlder ? waitsFor.includes(AWAITING_ALL_SERVERS) : isFounding === true,
+    ...(reason && remedy && { obstacle: { reason, remedy } }),
+  };
+}
+
+/** Up to 0.5.0, only the texts name the servers. */
+function decodeRefusals({ refusals, refusedSids }: JsonObject): Partial<BrdsResponse> {
   const texts = decodeList(refusals, (it) => textOf(it, REASON_MAX) || null);
-  return texts.length === 0 ? {} : { refusals: texts };
+  const sids = refusedSids ?? texts.flatMap((it) => it.split(':')[0]?.match(/\d+/g)?.map(Number));
+  return texts.length === 0 ? {} : { refusals: texts, refusedSids: decodeList(sids, decodeSid) };
+}
+
+function decodeSite({ site }: JsonObject): Pick<BrdsResponse, 'site'> {
+  const { file, installation: name } = fieldsOf(site);
+  const installation = (['init', 'ansible', 'manual'] as const).find((it) => it === name);
+  return installation ? { site: { file: decodeText(file), installation } } : {};
+}
+
+function decodeTree({ tree }: JsonObject): Pick<BrdsResponse, 'tree'> {
+  const [bytes, bytesMax] = ['bytes', 'bytesMax'].map((name) => integerOf(fieldsOf(tree)[name]));
+  return bytes && bytesMax ? { tree: { bytes, bytesMax } } : {};
 }
 
 function decodeSettings(

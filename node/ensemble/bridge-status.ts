@@ -1,5 +1,5 @@
 /** The MQTT section of `picket status`, built from each server's bridge report. */
-import { formatServers } from '../core/boards/domains.ts';
+
 import { type BridgeReport, describeRetained } from '../core/bridge-report.ts';
 import { type StatusResponse, srvrOf } from './query-server.ts';
 
@@ -32,10 +32,6 @@ export function collectBridges(
   return mqtt.length === 0 ? {} : { mqtt: mqtt.sort((a, b) => a.sid - b.sid) };
 }
 
-export function hasBridgeProblem(bridges: Bridges = []): boolean {
-  return bridges.some(({ reason, retained }) => reason !== '' || retained?.state === 'diverged');
-}
-
 export function* bridgeNotes(
   bridges: Bridges | undefined,
   leaderSid: number | null,
@@ -44,14 +40,6 @@ export function* bridgeNotes(
   if (bridges === undefined || main === undefined) return;
   const lag = main.lag === null ? '' : `, lag ${main.lag} ${main.lag === 1 ? 'change' : 'changes'}`;
   yield `MQTT bridge on server ${main.sid}: ${main.state}${lag}.`;
-  const retained = describeRetained(main.retained);
-  const prefix = main.retained?.state === 'diverged' ? 'Warning: ' : '';
-  if (retained !== '') yield `${prefix}MQTT bridge on server ${main.sid}: ${retained}.`;
-  const sidsByReason = new Map<string, number[]>();
-  for (const { sid, reason } of bridges) {
-    if (reason !== '') sidsByReason.set(reason, [...(sidsByReason.get(reason) ?? []), sid]);
-  }
-  for (const [reason, sids] of sidsByReason) {
-    yield `Warning: MQTT bridge on ${formatServers(sids)}: ${reason}.`;
-  }
+  if (main.retained?.state === 'repairing')
+    yield `MQTT bridge on server ${main.sid}: ${describeRetained(main.retained)}.`;
 }

@@ -7,6 +7,8 @@
 import type { BrdsResponse, VotersView } from '../admin/words/boards.ts';
 import { formatHostPort } from '../client/connect-string.ts';
 import type { Endpoint } from '../client/transport.ts';
+import { CONFIG_DEFAULT } from '../config/default-config.ts';
+import type { Site } from '../config/remedies.ts';
 import { type BoardView, isServingRole } from '../core/boards/board-report.ts';
 import type { DomainFindings } from '../core/boards/domains.ts';
 import { NO_VOTE_RISK } from '../core/boards/failover-risks.ts';
@@ -14,10 +16,16 @@ import { toleratedFailures } from '../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.ts';
 import { relationOf } from '../core/zab/identity.ts';
 import { majorityVerifier } from '../core/zab/quorum-verifier.ts';
-import { OLD_COPY } from '../replica/start-decision.ts';
 import { type BridgeStatus, collectBridges } from './bridge-status.ts';
-import { classifyOutsider, explainOutsider, type Outsider } from './outsiders.ts';
-import { lookupErrorsOf, queryServer, type StatusResponse, srvrOf } from './query-server.ts';
+import type { Reports } from './health/reports.ts';
+import { findOutsiders, type Outsider, withoutRefusalsBy } from './outsiders.ts';
+import {
+  lookupErrorsOf,
+  queryServer,
+  type StatusResponse,
+  softwareOf,
+  srvrOf,
+} from './query-server.ts';
 import { endpointOf } from './reported-members.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
@@ -61,16 +69,9 @@ export interface EnsembleStatus
   /** The MQTT bridge of each server that reports one. */
   readonly mqtt?: readonly BridgeStatus[];
   /** The members at whose address an outsider answers. They count as offline. Absent if none. */
-  readonly outsiders?: readonly OutsiderStatus[];
+  readonly outsiders?: readonly Omit<Outsider, 'host' | 'view'>[];
   /** Certificates that have expired or are about to; absent if none. */
   readonly expiringCertificates?: readonly ExpiringCertificate[];
-}
-
-interface OutsiderStatus {
-  readonly sid: number;
-  readonly kind: Outsider;
-  readonly reason: string;
-  readonly remedy: string;
 }
 
 interface ExpiringCertificate extends CertificateExpiry {
@@ -79,15 +80,76 @@ interface ExpiringCertificate extends CertificateExpiry {
   readonly expiresInMs: number;
 }
 
-type Responses = ReadonlyMap<number, StatusResponse>;
+export interface Assessment {
+  readonly status: EnsembleStatus;
+  readonly reports: Reports;
+}
+
+/** By the id of the member whose address was queried. */
+export type Responses = ReadonlyMap<number, StatusResponse>;
+
+/** For a board that the leader reports as offline, which is probably switched off. */
+const OFFLINE_TIMEOUT_MS = 1000;
 
 /** `first` is the `brds` response of `server`, the server that was queried first. */
 export async function queryEnsembleStatus(
   first: BrdsResponse,
   server: Endpoint,
 ): Promise<EnsembleStatus> {
-  const { responses, outsiders } = separateOutsiders(first, await queryIndividually(first, server));
-  const views = [...responses.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
+  return assess(first, await queryMembers(first, server, 'needed'), Date.now()).status;
+}
+
+/** The status needs only the servers that `first` does not fully describe; findings need all. */
+export async function queryMembers(
+  first: BrdsResponse,
+  server: Endpoint,
+  scope: 'needed' | 'all',
+): Promise<Responses> {
+  const addresses = first.boards.map((it) => formatHostPort(endpointOf(it, first, server)));
+  const queries = first.boards.map(async (board) => {
+    const address = endpointOf(board, first, server);
+    const isOptional = !needsQuery(board, first);
+    if (board.sid === first.askedSid || (isOptional && scope === 'needed')) return [];
+    // Skip servers that share an address (same host, port unknown): any of them could respond.
+    if (addresses.filter((other) => other === formatHostPort(address)).length > 1) return [];
+    const isBrief = isOptional && board.role === 'offline';
+    const signal = isBrief ? AbortSignal.timeout(OFFLINE_TIMEOUT_MS) : undefined;
+    return [[board.sid, await queryServer(address, signal)] as const];
+  });
+  return new Map((await Promise.all(queries)).flat());
+}
+
+/** A pure function of the first server's response and those of the `others`. */
+export function assess(first: BrdsResponse, others: Responses, nowMs: number): Assessment {
+  const all: Responses = new Map([[first.askedSid, { kind: 'boards', boards: first }], ...others]);
+  const responders = first.boards.flatMap(({ sid, host }) =>
+    viewsOf([all.get(sid)]).map((view) => ({ sid, host, view })),
+  );
+  const known = { own: first, site: first.site ?? guessSite(first), nowMs };
+  const outsiders = findOutsiders(first, responders, known.site);
+  // What an outsider says about its leader, voters and health does not apply to this ensemble.
+  const members = [...all].filter(([sid]) => !outsiders.some((it) => it.sid === sid));
+  const needed = members.filter(([sid]) =>
+    first.boards.some((it) => it.sid === sid && needsQuery(it, first)),
+  );
+  const status = assembleStatus(first, new Map(needed), outsiders, nowMs);
+  const { boards, leaderSid, mqtt: bridges = [] } = status;
+  const genuine = members.filter(([sid, it]) => it.kind !== 'boards' || it.boards.askedSid === sid);
+  const views = viewsOf(genuine.map(([, it]) => it)).map((it) => withoutRefusalsBy(outsiders, it));
+  const names = genuine.map(([sid, it]) => [sid, softwareOf(it) ?? ''] as const);
+  const software = new Map(names.filter(([, name]) => name !== ''));
+  const missingSids = boards.filter(({ role }) => role === 'offline').map(({ sid }) => sid);
+  const reports = { ...known, views, boards, missingSids, outsiders, bridges, software, leaderSid };
+  return { status, reports };
+}
+
+function assembleStatus(
+  first: BrdsResponse,
+  responses: Responses,
+  outsiders: readonly Outsider[],
+  nowMs: number,
+): EnsembleStatus {
+  const views = viewsOf(responses.values());
   const led = views.filter(({ leaderSid }) => leaderSid !== null);
   // A server that is catching up has no current view of the others.
   const view = led.find((it) => !isCatchingUp(it)) ?? led[0] ?? first;
@@ -100,16 +162,18 @@ export async function queryEnsembleStatus(
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlistedBoards = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
   const boards = [...view.boards, ...unlistedBoards].map((board) =>
-    outsiders.has(board.sid)
+    outsiders.some(({ sid }) => sid === board.sid)
       ? asOffline(withDuration(board, view.timeMs))
       : withCatchUp(buildBoardStatus(board, view, responses), views),
   );
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leadingSid ?? null;
-  const explained = [...outsiders].map(([sid, { host, kind, response }]) => {
-    const advice = explainOutsider(`server ${sid} (${host})`, kind, response, leaderSid !== null);
-    return { sid, kind, ...advice };
-  });
+  const explained = outsiders.map(({ sid, kind, reason, remedy }) => ({
+    sid,
+    kind,
+    reason,
+    remedy,
+  }));
   return {
     state:
       leaderSid === null
@@ -129,7 +193,7 @@ export async function queryEnsembleStatus(
     voters: mergeVoters(first.voters, views),
     ...collectBridges(responses, leaderSid),
     // Without a real-time clock, a board's time can lag but not lead, so use the later time.
-    ...findExpiring(boards, Math.max(view.timeMs, Date.now())),
+    ...findExpiring(boards, Math.max(view.timeMs, nowMs)),
     ...(waitsFor === undefined ? {} : { waitsFor }),
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
     ...(ensembleId === undefined ? {} : { ensembleId }),
@@ -151,21 +215,16 @@ export function isDependable({ role, failoverRisk, onRestart, catchUp }: BoardSt
   return role === 'leading' || (isServingRole(role) && failoverRisk === undefined);
 }
 
-/** What an outsider says about its leader, voters and health does not apply to this ensemble. */
-function separateOutsiders(first: BrdsResponse, all: Responses) {
-  const responses = new Map(all);
-  const outsiders = new Map<number, { host: string; kind: Outsider; response: BrdsResponse }>();
-  for (const { sid, host, role } of first.boards) {
-    const response = all.get(sid);
-    // If the leader has this member, the query has reached another server than the member's.
-    const isServing = first.leaderSid !== null && isServingRole(role);
-    if (response?.kind !== 'boards' || sid === first.askedSid || isServing) continue;
-    const kind = classifyOutsider(response.boards, first);
-    if (kind === undefined) continue;
-    outsiders.set(sid, { host, kind, response: response.boards });
-    responses.delete(sid);
-  }
-  return { responses, outsiders };
+/** For servers up to 0.5.0. Automatic voters are the mark of `picket init`, if not a sure one. */
+function guessSite({ settings = {} }: BrdsResponse): Site {
+  return {
+    file: CONFIG_DEFAULT,
+    installation: Number(settings['picket.voters']) ? 'init' : 'manual',
+  };
+}
+
+function viewsOf(responses: Iterable<StatusResponse | undefined>): BrdsResponse[] {
+  return [...responses].flatMap((it) => (it?.kind === 'boards' ? it.boards : []));
 }
 
 function asOffline(board: BoardStatus): BoardStatus {
@@ -208,37 +267,16 @@ function mergeVoters(queried: VotersView, views: readonly BrdsResponse[]): Voter
   return { ...queried, others: others.map(([sid, voters]) => ({ sid, voters })) };
 }
 
-/** Queries each server that `first` does not fully describe. The result includes `first`. */
-async function queryIndividually(first: BrdsResponse, server: Endpoint): Promise<Responses> {
-  const { askedSid, leaderSid, boards } = first;
-  const responses = new Map<number, StatusResponse>([
-    [askedSid, { kind: 'boards', boards: first }],
-  ]);
-  const needsQuery = ({ sid, role, health, reason }: BoardView): boolean => {
-    if (sid === askedSid) return false;
-    // For a server that waits to rejoin, the leader knows why it halted, but not its health now.
-    if (role === 'waiting') return true;
-    // The lost servers of a recovery contact only the members that they know.
-    if (first.previousIds !== undefined && role !== 'offline') return true;
-    // Only an old copy knows the steps that it needs to rejoin.
-    if (reason.includes(OLD_COPY)) return true;
-    // A refused handshake may come from a board that has started another ensemble.
-    if (role === 'offline' && first.refusals?.some((it) => it.includes(`to server ${sid}:`)))
-      return true;
-    // Each server reports only its own connection to the broker.
-    if (first.mqtt !== undefined && role !== 'offline') return true;
-    return leaderSid === null || role === null || (health === null && role !== 'offline');
-  };
-  const addressOf = (board: BoardView): Endpoint => endpointOf(board, first, server);
-  const addresses = boards.map((board) => formatHostPort(addressOf(board)));
-  const queried = boards.filter(needsQuery).map(async (board) => {
-    const address = addressOf(board);
-    // Skip servers that share an address (same host, port unknown): any of them could respond.
-    if (addresses.filter((other) => other === formatHostPort(address)).length > 1) return;
-    responses.set(board.sid, await queryServer(address));
-  });
-  await Promise.all(queried);
-  return responses;
+/** Whether the status depends on this board's own response. */
+function needsQuery({ sid, role, health }: BoardView, first: BrdsResponse): boolean {
+  if (sid === first.askedSid || first.leaderSid === null || role === null) return true;
+  // A board that refuses handshakes is running.
+  if (role === 'offline') return first.refusedSids?.includes(sid) === true;
+  // For a server that waits to rejoin, the leader knows why it halted, but not its health now.
+  if (role === 'waiting' || health === null) return true;
+  // The lost servers of a recovery contact only the members that they know, and each server
+  // reports only its own connection to the broker.
+  return first.previousIds !== undefined || first.mqtt !== undefined;
 }
 
 function buildBoardStatus(board: BoardView, view: BrdsResponse, responses: Responses): BoardStatus {

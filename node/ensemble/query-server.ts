@@ -2,7 +2,7 @@
 import type { BrdsResponse } from '../admin/words/boards.ts';
 import { TlsError } from '../client/client-error.ts';
 import { sendFourLetterWord } from '../client/four-letter-word.ts';
-import { parseSrvr, type SrvrResponse } from '../client/srvr-response.ts';
+import { parseSoftware, parseSrvr, type SrvrResponse } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { replaceControlCharacters } from '../core/printable.ts';
 import { errorCode } from '../core/system-error.ts';
@@ -56,6 +56,15 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
 /** The result is of kind `unknown` unless the query fell back to `srvr`. */
 export function srvrOf(response: StatusResponse | undefined): SrvrResponse {
   return parseSrvr(response?.kind === 'srvr' ? response.lines.join('\n') : '');
+}
+
+/** Such as `Picket 0.3.0`; undefined if the server did not name its version. */
+export function softwareOf(response: StatusResponse | undefined): string | undefined {
+  const software =
+    response?.kind === 'boards'
+      ? parseSoftware(response.boards.version)
+      : srvrOf(response).software;
+  return software && `${software.product} ${software.version}`;
 }
 
 export function lookupErrorsOf(response: StatusResponse | undefined): readonly LookupError[] {

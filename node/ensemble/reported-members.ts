@@ -46,3 +46,8 @@ export function endpointOf(
     asked !== undefined && !isLoopbackHost(member.host === asked.host ? server.host : member.host);
   return { ...server, ...clientAddressOf(member, server.port, isRemote ?? seemsRemote) };
 }
+
+/** False if the server does not report its settings. */
+export function isStandalone(view: BrdsResponse | undefined): boolean {
+  return view?.settings !== undefined && serversOf(view.settings).length === 0;
+}

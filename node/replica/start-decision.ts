@@ -2,9 +2,10 @@
  * Decides what a server does at startup, from its stored state and its configuration. The server
  * and every command that predicts a start use this one pure function, so they cannot disagree.
  */
-import path from 'node:path';
+
 import { buildQuorumVerifier, isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
+import { recoverCommand, rejoinRemedy } from '../config/remedies.ts';
 import type { StoredMembership } from '../core/zab/journal-record.ts';
 import { haveSameMembers } from '../core/zab/membership/configuration.ts';
 import { storedInForce } from '../core/zab/membership/configurations.ts';
@@ -36,6 +37,8 @@ export interface Obstacle {
   readonly key: string;
   readonly reason: string;
   readonly remedy: string;
+  /** The data is from before a change of members. */
+  readonly isOldCopy?: boolean;
 }
 
 /** `hasVote`: the server counts in quorums from the start. */
@@ -113,10 +116,8 @@ export function formatObstacle({ reason, remedy }: Omit<Obstacle, 'key'>): strin
   return `${reason}; ${remedy}`;
 }
 
-/** The remedy ends with a command, so that it can be copied. */
 export function explainSuccessor(config: PeerConfig, successor: SuccessorEnsemble): Obstacle {
   const { reportedBy, ensembleId, listsThisServer } = successor;
-  const file = path.resolve(config.file);
   if (successor.isOldCopy) return explainOldCopy(config, successor);
   return {
     key: 'dataDir',
@@ -124,9 +125,8 @@ export function explainSuccessor(config: PeerConfig, successor: SuccessorEnsembl
       "this server's data belongs to an ensemble that a recovery has replaced with " +
       `${ensembleId}, as reported by server ${reportedBy}`,
     remedy: listsThisServer
-      ? `to join it, stop this server and run: picket recover ${shellQuote(file)}`
-      : 'to keep the data and add this server as a new member, stop it and run: ' +
-        `picket set-aside ${shellQuote(file)}`,
+      ? `to join it, run: ${recoverCommand(config)}`
+      : `to keep the data and become a new member, ${rejoinRemedy(config, false)}`,
   };
 }
 
@@ -146,19 +146,13 @@ export function membersFile({ file, dynamicConfigFile }: PeerConfig): string {
 const FOUND_ALONE: StartDecision = { kind: 'found', hasVote: true, isAlone: true };
 
 function explainOldCopy(config: PeerConfig, successor: SuccessorEnsemble): Obstacle {
-  const file = shellQuote(path.resolve(config.file));
-  const join = `picket join${successor.listsThisServer ? ' --replace' : ''}`;
   return {
     key: 'dataDir',
     reason:
       `this server's ${OLD_COPY}, from before the ensemble changed its members, as reported by ` +
       `server ${successor.reportedBy}`,
-    remedy:
-      config.installation === 'init'
-        ? `to keep the data and rejoin, run picket leave --local --config ${file} and then ${join} ` +
-          'with an invitation from a member'
-        : `to keep the data and rejoin, put the current server lines into ${membersFile(config)}, ` +
-          `stop this server and run: picket set-aside ${file}`,
+    remedy: `to keep the data and rejoin, ${rejoinRemedy(config, successor.listsThisServer)}`,
+    isOldCopy: true,
   };
 }
 

@@ -2,6 +2,8 @@
 
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
+import { recoverCommand, type Site, setAsideRemedy } from '../config/remedies.ts';
+import type { Advice } from '../core/boards/board-format.ts';
 import { formatServers } from '../core/boards/domains.ts';
 import type { ForeignServer } from '../core/zab/election/affiliations.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
@@ -12,13 +14,13 @@ export function lostWritesAdvice(config: PeerConfig, afterZxid: string): string 
   const logDir = dataLogDir === dataDir ? '' : ` --log-dir ${shellQuote(path.resolve(dataLogDir))}`;
   const dumpCommand =
     `picket log dump ${shellQuote(path.resolve(dataDir))}${logDir} --after ` + `${afterZxid}`;
-  const rejoinAdvice = `To rejoin without them: ${formatSetAsideCommand(config)}`;
+  const rejoinAdvice = `To rejoin without them, ${setAsideRemedy(config)}`;
   return `Its data is unchanged. To list the lost writes: ${dumpCommand} . ${rejoinAdvice}`;
 }
 
 /** Explains why servers of another ensemble keep this server from serving; null if none do. */
 export function foreignDataReason(
-  config: Pick<PeerConfig, 'file'>,
+  site: Site,
   zab: Pick<ZabPeer, 'ensembleId' | 'foreignServers' | 'isOutvoted'>,
 ): string | null {
   const { ensembleId, foreignServers } = zab;
@@ -26,12 +28,11 @@ export function foreignDataReason(
   const ids = [...new Set(foreignServers.map((server) => server.ensembleId))].join(' and ');
   const sids = foreignServers.map(({ sid }) => sid);
   const foreignSummary = `the data of ${formatServers(sids)} belongs to ${ids}`;
-  const recovery = foreignServers.map(explainRecovery).find((it) => it !== null);
+  const recovery = foreignServers.map((it) => explainRecovery(it, site)).find((it) => it !== null);
   if (recovery !== undefined) return `${recovery.reason}; ${recovery.remedy}`;
   // Without a majority on either side, it is unclear which server's data should be set aside.
   const remedy = zab.isOutvoted
-    ? 'to archive the data and rejoin empty, stop this server and run: ' +
-      `${formatSetAsideCommand(config)}`
+    ? `to archive the data and rejoin empty, ${setAsideRemedy(site)}`
     : 'start any stopped servers, decide which data is misplaced, and run picket set-aside there';
   const ownEnsemble = `${zab.isOutvoted ? 'another ensemble,' : 'ensemble'} ${ensembleId?.id}`;
   return `this server's data belongs to ${ownEnsemble}, and ${foreignSummary}; ${remedy}`;
@@ -40,18 +41,13 @@ export function foreignDataReason(
 /** A server of another ensemble, as `brds` reports it. */
 export type RivalServer = Omit<ForeignServer, 'hasLeader'>;
 
-interface Advice {
-  readonly reason: string;
-  readonly remedy: string;
-}
-
 /** Explains a member on the other side of a recovery. Null if its data is unrelated. */
-export function explainRecovery({ sid, relation }: RivalServer): Advice | null {
+function explainRecovery({ sid, relation }: RivalServer, site: Site): Advice | null {
   if (relation === undefined) return null;
   return relation === 'predecessor'
     ? {
         reason: `server ${sid} still has the data from before the recovery`,
-        remedy: 'stop it and run on its board: picket recover ZOO.CFG',
+        remedy: `run on its board: ${recoverCommand(site)}`,
       }
     : {
         reason: "this server's data belongs to an ensemble that a recovery has replaced",
@@ -94,29 +90,23 @@ export function isDeliberate(
 }
 
 /** Explains a board that has a member's address, but serves an ensemble of its own. */
-export function explainNewcomer(board: string, isOldCopy: boolean, hasQuorum: boolean): Advice {
+export function explainNewcomer(
+  board: string,
+  isOldCopy: boolean,
+  hasQuorum: boolean,
+  steps: string,
+): Advice {
   const reason = isOldCopy
     ? `${board} serves an old copy of the ensemble on its own`
     : `${board} has started a new ensemble, as after picket init on a new card`;
-  const rejoin = hasQuorum
-    ? 'picket join --replace, with an invitation from another member'
-    : 'picket join --replace, once the others have a leader. If they are no quorum, or the new ' +
-      'ensemble is intended, see docs/operate/joining.md, "A new card or an old image"';
-  return {
-    reason,
-    remedy:
-      'keep the data of the other members. Run picket leave --local on that board, and then ' +
-      rejoin,
-  };
+  const when = hasQuorum
+    ? 'On'
+    : 'If they are no quorum, or the new ensemble is intended, see docs/operate/joining.md, ' +
+      '"A new card or an old image". Once they have a leader, on';
+  return { reason, remedy: `keep the data of the other members. ${when} that board, ${steps}` };
 }
 
 /** For the only member of an ensemble, which cannot tell whether it is such a newcomer. */
 export const NEWCOMER_REMEDY =
   'if this board was a member of another ensemble, run picket leave --local, and return with ' +
   'picket join --replace';
-export const EXPECTED_ELSEWHERE =
-  'servers with another cluster key keep connecting, so another ensemble may still list this board';
-
-export function formatSetAsideCommand({ file }: Pick<PeerConfig, 'file'>): string {
-  return `picket set-aside ${shellQuote(path.resolve(file))}`;
-}

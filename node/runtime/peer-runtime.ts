@@ -194,6 +194,11 @@ export class PeerRuntime {
     return this.options.peerSecurity?.refusals.explanations ?? [];
   }
 
+  get refusedSids(): readonly number[] {
+    const { refusals } = this.options.peerSecurity ?? {};
+    return [...(refusals?.sids ?? [])].filter((sid) => refusals?.has(sid));
+  }
+
   /** Another ensemble seems to take this board for one of its members. */
   get isExpectedElsewhere(): boolean {
     const isAlone = this.config.servers.length === 1;

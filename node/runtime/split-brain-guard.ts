@@ -82,13 +82,18 @@ export class SplitBrainGuard {
   }
 
   get isOldCopy(): boolean {
-    return this.obstacle?.reason.includes(OLD_COPY) === true;
+    return this.obstacle?.isOldCopy === true;
+  }
+
+  /** What an operator must resolve before this server can serve. */
+  get currentObstacle(): Obstacle | null {
+    const { obstacle, successor } = this;
+    return successor === null ? obstacle : explainSuccessor(this.options.config, successor);
   }
 
   get waitReason(): string | null {
-    const { obstacle, successor } = this;
-    const reason = successor === null ? obstacle : explainSuccessor(this.options.config, successor);
-    return reason === null ? this.forks.waitReason : formatObstacle(reason);
+    const obstacle = this.currentObstacle;
+    return obstacle === null ? this.forks.waitReason : formatObstacle(obstacle);
   }
 
   /** The recovered ensemble that has replaced this server's, if one of its members is reachable. */

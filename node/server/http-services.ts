@@ -82,8 +82,10 @@ export class HttpServices {
   /** Loads the web UI on its first request. */
   private async loadWebUi(changes: ChangeLog): Promise<Site> {
     const { WebUi } = await import('../admin/web-ui/web-ui.ts');
+    const { HealthMonitor } = await import('./health-monitor.ts');
     return new WebUi({
       ...this.parts,
+      health: new HealthMonitor(this.parts.runtime.config, this.parts.view),
       changes,
       samples: this.parts.sampler.samples,
       inProcessClients: await this.parts.runtime.openInProcessClients(),

@@ -1,4 +1,4 @@
-/** The findings of `picket doctor`, and their order: a cause comes before its consequences. */
+/** The findings of `picket doctor`, `picket status` and the web UI, and their order. */
 
 /** A fault that can cause another is listed before it. Scripts rely on the names. */
 export const FINDING_CODES = [
@@ -68,6 +68,8 @@ const SEVERITIES = ['error', 'warning', 'note'] as const;
 /** `error`: something does not work. `warning`: something may fail later. */
 export type Severity = (typeof SEVERITIES)[number];
 
+export const SEVERITY_LABELS = { error: 'Error', warning: 'Warning', note: 'Note' } as const;
+
 export interface Finding {
   readonly severity: Severity;
   readonly code: FindingCode;
@@ -76,6 +78,16 @@ export interface Finding {
   readonly remedy?: string;
   /** The key of the zoo.cfg line that the finding is about, if any. `text` may quote that line. */
   readonly key?: string;
+  /** It concerns logins or secrets, so the web UI shows it only after a login. */
+  readonly isPrivate?: boolean;
+}
+
+export interface Verdict {
+  readonly title: 'Healthy' | 'Degraded' | 'Unhealthy';
+  /** Null if nothing needs attention. */
+  readonly severity: Severity | null;
+  readonly text: string;
+  readonly findings: readonly Finding[];
 }
 
 export type Findings = Iterable<Finding>;
@@ -89,12 +101,23 @@ export function finding(
   return { severity, code, text, ...(remedy === undefined ? {} : { remedy }) };
 }
 
-/** Sorts by severity, then by cause. Drops a finding if an earlier one ends with its text. */
+/** Sorts by severity, then by cause. Drops a finding if an earlier one contains its text. */
 export function rankFindings(findings: Findings): Finding[] {
   const rank = ({ severity, code }: Finding): number =>
     SEVERITIES.indexOf(severity) * FINDING_CODES.length + FINDING_CODES.indexOf(code);
   const ranked = [...findings].sort((a, b) => rank(a) - rank(b));
   return ranked.filter((it, index) => {
-    return !ranked.slice(0, index).some(({ text }) => text.endsWith(it.text));
+    return !ranked.slice(0, index).some(({ text }) => text.includes(it.text));
   });
+}
+
+/**
+ * Separates the commands of a text, so that they can be shown for pasting. A command follows a
+ * colon, and ends at a semicolon or with the text.
+ */
+export function splitCommands(text: string): { prose: string; command: string | undefined }[] {
+  const parts = text.split(/(?<=:) ((?:sudo|picket|ansible-playbook) (?:'[^']*'|[^;'])*)(?:; |$)/);
+  return parts.flatMap((prose, index) =>
+    index % 2 === 0 && prose !== '' ? { prose, command: parts[index + 1] } : [],
+  );
 }

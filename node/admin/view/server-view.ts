@@ -6,6 +6,7 @@
 
 import fs from 'node:fs';
 import os from 'node:os';
+import path from 'node:path';
 import type { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { configText, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
@@ -126,9 +127,9 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
     get boards() {
       const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;
       const foreignServers = foreign.map(({ hasLeader: _, ...server }) => server);
-      const { rivals, mayVote } = runtime.splitBrainGuard;
+      const { rivals, mayVote, currentObstacle: obstacle } = runtime.splitBrainGuard;
       const { waitReason: waitsFor, keyMismatchSids: otherKeySids, idConflicts } = runtime;
-      const refusals = runtime.dialRefusals;
+      const { dialRefusals: refusals, refusedSids, config } = runtime;
       const { voterStatus: automaticVoters, keyTestedSids } = runtime.boards;
       return {
         ...boardsView(
@@ -139,8 +140,14 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
           Date.now(),
           runtime.boards.domains,
         ),
-        ...(waitsFor === null ? {} : { waitsFor }),
-        ...(refusals.length === 0 ? {} : { refusals }),
+        ...(waitsFor !== null && {
+          waitsFor,
+          isFounding: runtime.peer.assumesFirstStart,
+          ...(obstacle && { obstacle: { reason: obstacle.reason, remedy: obstacle.remedy } }),
+        }),
+        site: { file: path.resolve(config.file), installation: config.installation },
+        tree: { bytes: replica.tree.memoryBytes, bytesMax: config.treeBytesMax },
+        ...(refusals.length === 0 ? {} : { refusals, refusedSids }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
         ...(keyTestedSids && { keyTestedSids }),
         ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),

@@ -10,6 +10,7 @@ import type { ServerStats } from '../../core/boards/server-stats.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
 import type { RegistryElement } from '../../isos/api-types.ts';
 import type { PeerEvent, RefusalGroup } from '../events/peer-event.ts';
+import type { Verdict } from '../health/finding.ts';
 
 export interface CurrentUser {
   readonly user: string | null;
@@ -36,6 +37,8 @@ export interface BoardsResponse {
   /** The reason why the server is not serving; null if it is. */
   readonly waitsFor: string | null;
   readonly boards: readonly Board[];
+  /** The verdict and the problems, as in `picket status`. */
+  readonly health: Verdict;
   /** Warnings about failure domains (racks, supplies, switches) that the quorum depends on. */
   readonly risks: readonly string[];
   /** The failure domains whose loss would break the quorum, such as `rack=a`. */

@@ -2,6 +2,7 @@
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { InProcessClients } from '../../sessions/in-process-clients.ts';
 import type { EventLog } from '../events/event-log.ts';
+import type { Verdict } from '../health/finding.ts';
 import type { ServerView } from '../view/view-types.ts';
 import type { ChangeLog } from './history/change-log.ts';
 import type { SampleLog } from './history/sample-log.ts';
@@ -10,6 +11,10 @@ export interface WebUiDependencies {
   readonly runtime: PeerRuntime;
   readonly inProcessClients: InProcessClients;
   readonly view: () => ServerView;
+  readonly health: {
+    verdict(isLoggedIn: boolean): Verdict;
+    awaitVerdict(isLoggedIn: boolean): Promise<Verdict>;
+  };
   readonly events: EventLog;
   readonly changes: ChangeLog;
   readonly samples: SampleLog;

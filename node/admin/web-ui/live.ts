@@ -18,13 +18,17 @@ const CHANGED_PATHS_CHARS_MAX = 8192;
 
 type Message = { -readonly [Name in keyof LiveMessage]: LiveMessage[Name] };
 
-interface Subscriber {
+interface Subscription {
   readonly stream: EventStream;
   readonly access: AccessChecker;
+  readonly isLoggedIn: boolean;
   /** Null to receive only board state and events. */
   readonly path: string | null;
   /** Znodes whose list of children is on screen. */
   readonly branches: readonly string[];
+}
+
+interface Subscriber extends Subscription {
   /** Serial number of the first change after the subscription. */
   readonly since: number;
   sentBoardsFingerprint: string;
@@ -43,13 +47,10 @@ export class LiveStreams {
     this.deps = deps;
   }
 
-  add(stream: EventStream, access: AccessChecker, path: string | null, branches: string[]): void {
+  add(subscription: Subscription): void {
     const since = this.deps.changes.end;
     const subscriber = {
-      stream,
-      access,
-      path,
-      branches,
+      ...subscription,
       since,
       sentBoardsFingerprint: '',
       sentEventSerial: -1,
@@ -61,7 +62,7 @@ export class LiveStreams {
       this.timer = setInterval(() => this.tick(), WEB_UI_LIMITS.liveIntervalMs).unref();
     }
     this.subscribers.add(subscriber);
-    stream.onClose(() => {
+    subscriber.stream.onClose(() => {
       this.subscribers.delete(subscriber);
       if (this.subscribers.size === 0) clearInterval(this.timer);
     });
@@ -74,11 +75,10 @@ export class LiveStreams {
   }
 
   private sendUpdates(subscribers: Iterable<Subscriber>, sinceSerial: number): void {
-    const { runtime, view, changes, events } = this.deps;
+    const { runtime, health, changes, events } = this.deps;
     const { tree } = runtime.replica;
-    const boards = buildBoardsResponse(runtime, view());
+    const boardsByLogin = new Map<boolean, BoardsResponse>();
     const samples = this.deps.samples.newest(1);
-    const fingerprint = fingerprintBoards(boards, samples.serial);
     const history = new ChangeHistory(tree, changes, sinceSerial);
     const latest = latestOfEachPath(history.changes);
     // There is a gap if changes were evicted from the history since the last tick. The first
@@ -86,7 +86,11 @@ export class LiveStreams {
     const isTick = subscribers === this.subscribers;
     const hasGap = isTick && history.changes.length < changes.end - sinceSerial;
     for (const subscriber of subscribers) {
-      const { access, path } = subscriber;
+      const { access, path, isLoggedIn } = subscriber;
+      const boards =
+        boardsByLogin.get(isLoggedIn) ?? buildBoardsResponse(this.deps, health.verdict(isLoggedIn));
+      boardsByLogin.set(isLoggedIn, boards);
+      const fingerprint = fingerprintBoards(boards, samples.serial);
       const message: Message = {};
       if (subscriber.sentBoardsFingerprint !== fingerprint) message.boards = boards;
       if (subscriber.sentEventSerial !== events.serial) message.events = events.serial;
@@ -116,7 +120,7 @@ function fingerprintBoards(view: BoardsResponse, sampleSerial: number): string {
     const problems = [failoverRisk, dataProblem, board.catchUp];
     return [sid, role, health, reason, isSpare, ...problems, stats?.mqtt?.state];
   });
-  return JSON.stringify([sampleSerial, leaderSid, mayFail, tree, states]);
+  return JSON.stringify([sampleSerial, leaderSid, mayFail, tree, states, view.health]);
 }
 
 function latestOfEachPath(changes: readonly RecordedChange[]): RecordedChange[] {

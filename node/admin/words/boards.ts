@@ -5,6 +5,8 @@
 
 import { buildQuorumVerifier, type SharedSettings } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import type { Site } from '../../config/remedies.ts';
+import type { Advice } from '../../core/boards/board-format.ts';
 import type { BoardView, EnsembleView } from '../../core/boards/board-report.ts';
 import { analyzeDomains, type DomainFindings, type Domains } from '../../core/boards/domains.ts';
 import type { DataStatus, VoterStatus } from '../../core/boards/self-care.ts';
@@ -31,6 +33,16 @@ export interface BoardsView extends EnsembleView {
   readonly heartbeat?: TimeoutStatus;
   /** Why this server is not serving; absent if it is. */
   readonly waitsFor?: string;
+  /** The two parts of `waitsFor`, if only an operator can end the wait. */
+  readonly obstacle?: Advice;
+  /** This server waits for the first start of its ensemble, which needs all voters. */
+  readonly isFounding?: boolean;
+  /** Which commands work on this server's board. Absent up to version 0.5.0, like `tree`. */
+  readonly site?: Site;
+  /** The tree's memory, and this server's limit for it. */
+  readonly tree?: { readonly bytes: number; readonly bytesMax: number };
+  /** The servers that `refusals` is about. */
+  readonly refusedSids?: readonly number[];
   /** Why this server's TLS or SASL handshakes with other servers fail; absent if none do. */
   readonly refusals?: readonly string[];
   /** The leader or learners that use a different cluster key; absent if none. */
@@ -124,7 +136,11 @@ export interface BrdsResponse extends BoardsView {
   readonly lastExternalBackupSeconds?: number | undefined;
 }
 
-export function boardsText(view: {
+export function boardsText(view: Parameters<typeof brdsResponse>[0]): string {
+  return `${JSON.stringify(brdsResponse(view))}\n`;
+}
+
+export function brdsResponse(view: {
   readonly version: string;
   readonly boards: BoardsView;
   readonly sharedSettings?: SharedSettings;
@@ -132,12 +148,11 @@ export function boardsText(view: {
   readonly lines?: SharedSettings | undefined;
   readonly lastBackupSeconds?: number | undefined;
   readonly lastExternalBackupSeconds?: number | undefined;
-}): string {
+}): BrdsResponse {
   const { version, boards, sharedSettings: settings, fingerprints, lines } = view;
   const { lastBackupSeconds, lastExternalBackupSeconds } = view;
   const backups = { lastBackupSeconds, lastExternalBackupSeconds };
-  const response: BrdsResponse = { version, ...boards, settings, fingerprints, lines, ...backups };
-  return `${JSON.stringify(response)}\n`;
+  return { version, ...boards, settings, fingerprints, lines, ...backups };
 }
 
 /** `view` is the server's state at `timeMs`. */

@@ -13,7 +13,9 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import type { TimeoutStatus } from '../../core/zab/heartbeats.ts';
+import { findProblems } from '../../ensemble/health/problems.ts';
 import type { PortState } from '../../ensemble/probe-port.ts';
+import { softwareOf } from '../../ensemble/query-server.ts';
 import { StorageError } from '../../log/errors.ts';
 import {
   findLocalServer,
@@ -29,14 +31,7 @@ import { packageVersion } from '../../management/package-files.ts';
 import { checkConfig } from '../check/check-command.ts';
 import { accessFindings, readableFindings } from './access-findings.ts';
 import { examineAddresses } from './address-findings.ts';
-import {
-  clockFindings,
-  clusterKeyFindings,
-  ensembleIdFindings,
-  settingFindings,
-  softwareOf,
-  versionFindings,
-} from './agreement-findings.ts';
+import { clockFindings, serverLineFindings } from './agreement-findings.ts';
 import { backupFindings } from './backup-findings.ts';
 import { type BoardExamination, boardFindings, examineBoard } from './board-findings.ts';
 import { configFindings, toFinding } from './config-findings.ts';
@@ -44,14 +39,8 @@ import { dataFindings, diskFindings } from './disk-findings.ts';
 import { firewallFindings } from './firewall-findings.ts';
 import { type FlushResult, flushFindings, testFlushes } from './flush-test.ts';
 import { idFindings, mtuFindings, nameFindings, reachabilityFindings } from './network-findings.ts';
-import { separateNewcomers } from './newcomers.ts';
-import {
-  brokerFindings,
-  portFindings,
-  processFindings,
-  reportedFindings,
-  treeFindings,
-} from './server-findings.ts';
+import { brokerFindings, portFindings, processFindings } from './server-findings.ts';
+import { collectReports } from './survey-reports.ts';
 import { wifiFindings } from './wifi-findings.ts';
 
 export interface ExaminationOptions extends ConnectionOptions {
@@ -131,26 +120,30 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   const firewallRules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
   const { endpoint, extra, notes } = await findEndpoints(local, options);
   const wholeSurvey = await surveyEnsemble(local, endpoint, extra);
-  const { findings: newcomers, survey } = separateNewcomers(local, wholeSurvey);
+  const { reports, survey } = await collectReports(local, wholeSurvey);
   const { findings: addressFindings, unexplained } = await examineAddresses(local, survey);
+  // A board that is cut off cannot tell who is missing, so it must not offer a recovery.
+  const isCutOff = [...findings, ...addressFindings].some(
+    ({ code }) => code === 'link-down' || code === 'no-address',
+  );
+  const problems = findProblems(isCutOff ? { ...reports, missingSids: [] } : reports);
+  const haveOtherVoters = problems.some(
+    ({ code, severity }) => code === 'members-differ' && severity === 'error',
+  );
   findings.push(
     ...notes,
-    ...newcomers,
     ...addressFindings,
     ...nameFindings(local, unexplained),
     ...idFindings(local, unexplained),
     ...portFindings(checked, local, survey),
     ...processFindings(local, survey),
-    ...catchDiskErrors('the ensemble id', ensembleIdFindings(local, survey)),
-    ...(await settingFindings(local, survey)),
-    ...clusterKeyFindings(survey),
+    ...(haveOtherVoters ? [] : await serverLineFindings(reports, survey)),
     ...firewallFindings(local, survey, firewallRules),
     ...reachabilityFindings(local, unexplained, wholeSurvey.members.length),
     ...(await mtuFindings(local, survey)),
     ...(await brokerFindings(local, survey)),
-    ...reportedFindings(local, survey),
-    ...(await treeFindings(local, survey)),
-    ...versionFindings(local, survey),
+    // The probes above say more precisely why a member is offline.
+    ...problems.filter(({ code }) => code !== 'peer-unreachable'),
     ...catchDiskErrors('the last backup', backupFindings(local, survey)),
     ...wifiFindings(survey),
   );
@@ -226,7 +219,7 @@ function summarizeServers(local: LocalServer, survey: Survey): ServerSummary[] {
       host,
       addresses,
       role: isStopped ? 'offline' : (boardOf(survey, sid)?.role ?? null),
-      software: softwareOf(contact) ?? null,
+      software: softwareOf(contact?.response) ?? null,
       clockOffsetMs: contact?.clockOffsetMs ?? null,
       ports: {
         election: ports?.election ?? null,

@@ -4,27 +4,28 @@ import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
+import { newCardRemedy } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
+import { srvrOf } from '../../ensemble/query-server.ts';
+import { isStandalone } from '../../ensemble/reported-members.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import {
   boardOf,
   hasResponded,
-  isStandalone,
   type Member,
   QUERY_TIMEOUT_MS,
   type Survey,
   viewOf,
 } from '../../management/members/survey.ts';
 import { isLoopback } from '../../net/names.ts';
-import { formatIdConflict } from '../../net/peer/election-identity.ts';
 
 const CLONE_REMEDY =
   "write that board's own id into its myid file. If its card is a clone, also run " +
   'picket set-aside there';
 const NAME_REMEDY = 'correct /etc/hosts, DNS or the server.N lines';
-export const RUN_DOCTOR_THERE = 'run picket doctor on that board';
+const RUN_DOCTOR_THERE = 'run picket doctor on that board';
 /** The payload of a full TCP segment on Ethernet. */
 const SEGMENT_BYTES = 1448;
 
@@ -65,7 +66,7 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
 }
 
 export function* idFindings(local: LocalServer, survey: Survey): Findings {
-  const { members, views } = survey;
+  const { members } = survey;
   const self = members.find(({ sid }) => sid === local.sid);
   const localMember = members.find(({ isOnThisMachine, addresses }) => {
     return (
@@ -112,11 +113,6 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     const text = `the server at ${at} should be server ${sid}, but has the id ${view.askedSid}`;
     yield finding('error', 'duplicate-id', text, `check the address, or ${CLONE_REMEDY}`);
   }
-  for (const conflict of [...views.values()].flatMap((view) => view.idConflicts ?? [])) {
-    // If the configured address does not respond, the cause may be a firewall, not a duplicate id.
-    const code = conflict.isDuplicate ? 'duplicate-id' : 'peer-absent';
-    yield finding('error', code, formatIdConflict(conflict));
-  }
 }
 
 /** `memberCount` includes the members that were taken out of `survey`. */
@@ -142,7 +138,9 @@ export function* reachabilityFindings(
   for (const member of survey.members) {
     const isSelf = member.sid === local.sid;
     if (isSelf && !member.isOnThisMachine) continue;
-    yield* peerPortFindings(member, survey, isSelf);
+    if (srvrOf(member.contact?.response).kind === 'notServing')
+      yield finding('error', 'not-serving', `server ${member.sid} is not serving`, 'read its log');
+    yield* peerPortFindings(member, survey, local);
     if (!isSelf) yield* clientPortFindings(member, survey);
   }
 }
@@ -181,8 +179,9 @@ export async function mtuFindings(local: LocalServer, { members }: Survey): Prom
   return [finding('error', 'mtu', text, remedy)];
 }
 
-function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Findings {
+function* peerPortFindings(member: Member, survey: Survey, local: LocalServer): Findings {
   const { sid, host, ports, contact } = member;
+  const isSelf = sid === local.sid;
   if (ports === undefined) return;
   const server = `server ${sid} (${host})`;
   const board = boardOf(survey, sid);
@@ -202,16 +201,11 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
       contact?.port === 'open' ? 'answers no query, so it may be hung' : 'is not serving';
     const text = `${server} accepts connections, but ${state}${lastReport}`;
     yield finding('error', 'peer-absent', text, RUN_DOCTOR_THERE);
-  } else if (!isSelf && isStandalone(viewOf(contact))) {
-    const text = `${server} runs standalone, with its own tree: its zoo.cfg has no other server`;
-    const remedy =
-      `stop it, copy the server.N lines to that board, write ${sid} into its myid, and start it. ` +
-      'If the others already serve a tree, run picket set-aside there before the start';
-    yield finding('error', 'members-differ', text, remedy);
   } else if (!isAlive && isSilent(member)) {
     const text = `${server} is unreachable: none of its ports answers${lastReport}`;
+    const newCard = survey.leaderView ? `; ${newCardRemedy(local.config)}` : '';
     const remedy = 'check that the board has power and a network link, its address, and firewalls';
-    yield finding('error', 'peer-unreachable', text, remedy);
+    yield finding('error', 'peer-unreachable', text, remedy + newCard);
   } else if (!isAlive && isRefused && closed.length > 1) {
     const text = `${server} is not running: its board is up, but its ports are closed${lastReport}`;
     yield finding(

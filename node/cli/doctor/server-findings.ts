@@ -1,42 +1,22 @@
-/** Explains the state of the local server's process and ports, and what the servers report. */
+/** Explains the state of the local server's process and ports, and of its broker. */
 
 import { hostLockName } from '../../../firmware-host/host/host-lock.ts';
-import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
-import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
-import { formatVolatileStorage, VOLATILE_VOTER_REASON } from '../../core/boards/board-format.ts';
-import { formatServers } from '../../core/boards/domains.ts';
-import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
-import { describeRetained } from '../../core/bridge-report.ts';
-import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
-import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
-import { findCatchUp } from '../../ensemble/ensemble-status.ts';
-import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
-import { isMisledByOutsider, isStoppedOldCopy } from '../../ensemble/outsiders.ts';
+import { upgradeRemedy } from '../../config/remedies.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
-import { srvrOf } from '../../ensemble/query-server.ts';
-import { versionOf } from '../../ensemble/reported-members.ts';
+import { softwareOf } from '../../ensemble/query-server.ts';
 import { readOrEmpty } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { findVolatileData } from '../../log/volatile-data.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
 import { describeProcess, findServerOn } from '../../management/board/processes.ts';
 import { listLocalPorts } from '../../management/checks/port-findings.ts';
-import {
-  boardOf,
-  hasResponded,
-  QUERY_TIMEOUT_MS,
-  type Survey,
-  viewOf,
-} from '../../management/members/survey.ts';
+import { boardOf, type Survey, viewOf } from '../../management/members/survey.ts';
+import { packageVersion } from '../../management/package-files.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { changeFindings } from './change-findings.ts';
-import { RUN_DOCTOR_THERE } from './network-findings.ts';
 
-const TREE_WARNING_SHARE = 0.8;
-const TREE_ERROR_SHARE = 0.95;
 const BROKER_PORTS: Readonly<Record<string, number>> = {
   'mqtt:': 1883,
   'mqtts:': 8883,
@@ -45,7 +25,6 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 };
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
-const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/operate/recovery.md';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
   const { config, sid, process, unit } = local;
@@ -63,6 +42,11 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
     return;
   }
   yield* changeFindings(local, survey);
+  const [running, installed] = [softwareOf(survey.own?.response), `Picket ${packageVersion()}`];
+  if (running !== undefined && running !== installed) {
+    const text = `the server runs ${running}, but this command is from ${installed}`;
+    yield finding('warning', 'versions-differ', text, upgradeRemedy(config));
+  }
   const { ups, mainsLost } = config.supplies;
   const needsAgent = (ups ?? mainsLost ?? config.supervisorPort) !== undefined;
   const sockets = needsAgent || config.power.size > 0 ? readOrEmpty('/proc/net/unix') : '';
@@ -170,129 +154,6 @@ export function* portFindings(
       yield finding(isOptional ? 'warning' : 'error', 'port-in-use', text, remedy);
     }
   }
-}
-
-/** Findings from the servers' reports on themselves and each other. */
-export function* reportedFindings(local: LocalServer, survey: Survey): Findings {
-  const sids = new Set([...survey.views.keys(), ...survey.members.map(({ sid }) => sid)]);
-  for (const sid of sids) {
-    const isSelf = sid === local.sid;
-    const {
-      role,
-      health,
-      reason = '',
-      certificates = [],
-      failoverRisk,
-      volatileStorage,
-      dataProblem,
-      sensorProblem,
-    } = boardOf(survey, sid) ?? {};
-    const catchUp = findCatchUp(sid, [...survey.views.values()]);
-    if (catchUp !== undefined) {
-      const remedy = 'wait; see docs/reference/storage.md, "Catching up"';
-      yield finding('warning', 'not-serving', `server ${sid} is catching up: ${catchUp}`, remedy);
-    }
-    // A server that waits for a repair reports a more precise reason below.
-    if (dataProblem && survey.views.get(sid)?.data?.state !== 'waiting')
-      yield finding('error', 'data', `server ${sid}: ${dataProblem}`, DAMAGE_REMEDY);
-    // `picket check` covers this board, unless the server sees other mounts.
-    if (volatileStorage && !(isSelf && findVolatileData(local.config).length > 0)) {
-      const text = formatVolatileStorage(`the data of server ${sid}`, volatileStorage);
-      yield finding('warning', 'data-volatile', text);
-    }
-    if (failoverRisk)
-      yield finding('error', 'failover-risk', formatFailoverRisk(sid, failoverRisk));
-    const where = isSelf ? '' : ' on that board';
-    if (sensorProblem) {
-      const ignore = 'to do without it, set picket.fault.SIGNAL=off and run sudo picket restart';
-      const remedy = `check its driver or the host agent, and run picket board${where}; ${ignore}`;
-      yield finding('warning', 'peer-board', `server ${sid}: ${sensorProblem}`, remedy);
-    }
-    const hasBoardFault = health === 'degraded' && reason !== VOLATILE_VOTER_REASON;
-    if (role === 'waiting' || (hasBoardFault && role !== 'offline')) {
-      const text = `server ${sid} is ${role === 'waiting' ? 'not voting' : 'degraded'}: ${reason}`;
-      const remedy = `fix the fault; to see the readings, run picket board${where}`;
-      // Use `peer-board` even for this server, so that local sensor and disk tests rank higher.
-      yield finding('error', 'peer-board', text, remedy);
-    }
-    for (const { key, subject, expiresAtMs } of certificates) {
-      const nowMs = survey.views.get(sid)?.timeMs ?? Date.now();
-      if (isSelf || !isExpiring(expiresAtMs, nowMs)) continue;
-      const certificate = `the certificate ${subject} in ${key} of server ${sid}`;
-      const text = `${certificate} ${formatExpiry(expiresAtMs - nowMs)}`;
-      const remedy = 'renew it: see docs/operate/tls.md, "Renewal"';
-      yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
-    }
-  }
-  const lostQuorum = [...lostQuorumFindings(local, survey)];
-  yield* lostQuorum;
-  const isExplained = lostQuorum.length > 0 && survey.outsiderSids !== undefined;
-  const sidsByReason = new Map<string, number[]>();
-  for (const { askedSid, waitsFor, reconfigured, mqtt, leaderSid } of survey.views.values()) {
-    const isMisled = isExplained && isMisledByOutsider(waitsFor);
-    if (waitsFor !== undefined && !isMisled && !findCatchUp(askedSid, [...survey.views.values()])) {
-      const text = `server ${askedSid} is not serving: ${waitsFor}`;
-      const step =
-        askedSid === local.sid ? 'run picket doctor on another board too' : RUN_DOCTOR_THERE;
-      const remedy = `if this lasts, ${step}. See docs/troubleshooting.md, "No leader"`;
-      yield finding('error', 'not-serving', text, remedy);
-    }
-    if (reconfigured?.isMember === false) {
-      const text = `server ${askedSid} is not among the current members, and has no vote`;
-      const remedy = 'add it with picket members add, or stop it';
-      yield finding('warning', 'members-differ', text, remedy);
-    }
-    if (mqtt?.retained?.reason) {
-      const severity = mqtt.retained.state === 'diverged' ? 'warning' : 'note';
-      yield finding(severity, 'mqtt-retained', `the MQTT ${describeRetained(mqtt.retained)}`);
-    }
-    if (!mqtt?.reason || (leaderSid === null && mqtt.state === 'paused')) continue;
-    sidsByReason.set(mqtt.reason, [...(sidsByReason.get(mqtt.reason) ?? []), askedSid]);
-  }
-  for (const [reason, bridgeSids] of sidsByReason) {
-    const servers = formatServers(bridgeSids.sort((a, b) => a - b));
-    const remedy = 'check that the broker runs; then check picket.mqtt.url, the login and the ACL';
-    const text = `the MQTT bridge of ${servers} has a problem: ${reason}`;
-    yield finding('error', 'mqtt', text, remedy);
-  }
-  for (const { sid, contact } of survey.members) {
-    if (srvrOf(contact?.response).kind !== 'notServing') continue;
-    yield finding('error', 'not-serving', `server ${sid} is not serving`, 'read its log');
-  }
-}
-
-function* lostQuorumFindings({ config, sid: ownSid }: LocalServer, survey: Survey): Findings {
-  const views = [...survey.views.values()];
-  // The local server may have missed the last change of voters.
-  const [view] = views.sort((a, b) => versionOf(b) - versionOf(a));
-  if (view === undefined || survey.leaderView !== undefined || view.hasGroups) return;
-  if (views.some((it) => it.foreignServers || it.waitsFor?.includes(AWAITING_ALL_SERVERS))) return;
-  // A recovery must not start from this board.
-  if (views.some(isStoppedOldCopy)) return;
-  const voters = view.boards.filter(({ isObserver }) => !isObserver).map(({ sid }) => sid);
-  const mayRun = (sid: number): boolean => {
-    const member = survey.members.find((it) => it.sid === sid);
-    const isReachable = member?.ports?.election === 'open' || hasResponded(member?.contact);
-    return sid === ownSid || isReachable || member?.isLookupUnfinished === true;
-  };
-  const missing = voters.filter((sid) => !survey.views.has(sid) && !mayRun(sid));
-  const lost = explainLostQuorum(voters, missing, survey.outsiderSids);
-  if (lost === null) return;
-  const recovery = `If that is impossible, ${lost.recovery} ${shellQuote(config.file)}`;
-  const text = `the quorum is lost: ${lost.reason}`;
-  yield finding('error', 'not-serving', text, `${lost.restart}. ${recovery}`);
-}
-
-export async function treeFindings({ isRunning }: LocalServer, { own }: Survey): Promise<Findings> {
-  if (!isRunning || own === undefined || !hasResponded(own)) return [];
-  const text = await sendFourLetterWord('room', { ...own.endpoint, timeoutMs: QUERY_TIMEOUT_MS });
-  const [, bytes, bytesMax] = /^tree_bytes\t(\d+)\ntree_bytes_max\t(\d+)$/m.exec(text) ?? [];
-  const share = Number(bytes) / Number(bytesMax);
-  if (!(share >= TREE_WARNING_SHARE)) return [];
-  const usage = `${formatBytes(Number(bytes))} of ${formatBytes(Number(bytesMax))}`;
-  const problem = `the tree uses ${usage} of memory; at that limit, writes fail with SystemError`;
-  const remedy = 'delete znodes, or raise picket.tree.bytesMax';
-  return [finding(share >= TREE_ERROR_SHARE ? 'error' : 'warning', 'tree-full', problem, remedy)];
 }
 
 /** Tests the broker's port, unless the local bridge is connected to it. */

@@ -1,6 +1,8 @@
 /** The inviter's checks of the ensemble and of a joining board, and the choice of its id. */
 import type { BrdsResponse } from '../../admin/words/boards.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { loadConfigFile, readConfigText } from '../../config/load-config.ts';
+import { rejoinRemedy } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
@@ -160,7 +162,8 @@ function refuseAsNewcomer({ membership }: Request, own: Membership, view: BrdsRe
   const { hasLeader } = membership;
   if (isOldCopy ? known.configVersion <= own.configVersion : isDeliberate(view, hasLeader)) return;
   const board = `server ${newcomer.sid} (${newcomer.host}) of the joining board's ensemble`;
-  const { reason, remedy } = explainNewcomer(board, isOldCopy, hasLeader);
+  const steps = rejoinRemedy(view.site ?? { file: CONFIG_DEFAULT, installation: 'init' }, true);
+  const { reason, remedy } = explainNewcomer(board, isOldCopy, hasLeader, steps);
   throw new CommandError(`${reason}; ${remedy}`, ExitCode.conflict);
 }
 

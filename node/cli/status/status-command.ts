@@ -4,7 +4,8 @@
  */
 
 import { formatHostPort } from '../../client/connect-string.ts';
-import { type EnsembleStatus, queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
+import { assess, type EnsembleStatus, queryMembers } from '../../ensemble/ensemble-status.ts';
+import { judge } from '../../ensemble/health/verdict.ts';
 import { noResponseText, queryAny } from '../../ensemble/query-any.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { runCommand } from '../../management/command/report.ts';
@@ -48,10 +49,12 @@ export function runStatus({ json, facts, ...options }: StatusOptions): Promise<n
         return ExitCode.notAsked;
       case 'boards': {
         const { boards } = response;
-        const status = await queryEnsembleStatus(boards, queriedServer);
-        const { version, askedSid } = boards;
-        const lines = statusLines(status, askedSid, facts);
-        print({ server: name, version, askedSid, ...status }, lines);
+        const responses = await queryMembers(boards, queriedServer, 'all');
+        const assessment = assess(boards, responses, Date.now());
+        const [{ version, askedSid }, { status }] = [boards, assessment];
+        const verdict = judge(assessment);
+        const lines = statusLines(status, verdict, askedSid, facts);
+        print({ server: name, version, askedSid, ...status, findings: verdict.findings }, lines);
         return EXIT_CODES[status.state];
       }
     }

@@ -34,7 +34,9 @@ export function readDomains(
 }
 
 /** Domains that differ only in case, quotes or separators, and so hide a shared supply or rack. */
-export function* findSimilarDomains(domains: Domains): Generator<{ sid: number; text: string }> {
+export function* findSimilarDomains(
+  domains: Domains,
+): Generator<{ sid: number; text: string; problem: string; remedy: string }> {
   const firstByLetters = new Map<string, { sid: number; domain: string }>();
   for (const [sid, values] of domains) {
     for (const domain of Array.from(values, (it) => it.join('='))) {
@@ -44,10 +46,9 @@ export function* findSimilarDomains(domains: Domains): Generator<{ sid: number; 
       firstByLetters.set(letters, first);
       if (first.domain === domain) continue;
       const both = `${domain} of server ${sid} and ${first.domain} of server ${first.sid}`;
-      yield {
-        sid,
-        text: `${both} count as two failure domains; if they are one, spell them alike`,
-      };
+      const problem = `${both} count as two failure domains`;
+      const remedy = 'if they are one, spell them alike';
+      yield { sid, problem, remedy, text: `${problem}; ${remedy}` };
     }
   }
 }

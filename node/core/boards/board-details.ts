@@ -1,5 +1,6 @@
 /** What is reported about a server's links, TLS, storage and sensors. */
 import { type CertificateExpiry, parseCertificateExpiries } from '../certificate-expiry.ts';
+import { VOLATILE_VOTER_REASON } from './board-format.ts';
 import { CLUSTER_TLS_STAGES, type ClusterTlsStage } from './cluster-tls.ts';
 import { type FailedDial, parseFailedDials, parseReason } from './failover-risks.ts';
 import { RESTART_OUTCOMES, type RestartOutcome } from './self-care.ts';
@@ -19,6 +20,8 @@ export interface BoardDetails {
   readonly failoverRisk?: string;
   /** What holds its data, such as `tmpfs`, if a power loss erases it. */
   readonly volatileStorage?: string;
+  /** That storage is the only reason why the server is degraded. */
+  readonly isDegradedByStorage?: boolean;
   /** What is wrong with its files; absent while they are intact. */
   readonly dataProblem?: string;
   /** Absent unless the damage would stop a restart. */
@@ -31,7 +34,7 @@ export interface BoardDetails {
 
 /** Copies the valid fields from a report, which may be untrusted. */
 export function pickBoardDetails(
-  report: Partial<Record<keyof BoardDetails, unknown>>,
+  report: Partial<Record<keyof BoardDetails | 'reason', unknown>>,
 ): BoardDetails {
   const { secureClientPort: port } = report;
   const isPort = typeof port === 'number' && Number.isInteger(port) && port > 0 && port <= 65_535;
@@ -45,6 +48,9 @@ export function pickBoardDetails(
   const onRestart = RESTART_OUTCOMES.find((outcome) => outcome === report.onRestart);
   const sensorProblem = parseReason(report.sensorProblem);
   const catchUp = parseReason(report.catchUp);
+  // Up to 0.5.0, only the reason says so.
+  const isDegradedByStorage =
+    report.isDegradedByStorage === true || report.reason === VOLATILE_VOTER_REASON;
   return {
     ...(isPort ? { secureClientPort: port } : {}),
     ...(clusterTls === undefined ? {} : { clusterTls }),
@@ -53,6 +59,7 @@ export function pickBoardDetails(
     ...(failedDials.length === 0 ? {} : { failedDials }),
     ...(failoverRisk === '' ? {} : { failoverRisk }),
     ...(volatileStorage === '' ? {} : { volatileStorage }),
+    ...(isDegradedByStorage && { isDegradedByStorage }),
     ...(dataProblem === '' ? {} : { dataProblem }),
     ...(onRestart === undefined ? {} : { onRestart }),
     ...(sensorProblem === '' ? {} : { sensorProblem }),

@@ -1,6 +1,11 @@
 /** Formatters shared by `picket status` and the web UI. */
 import type { TimeoutStatus } from '../zab/heartbeats.ts';
 
+export interface Advice {
+  readonly reason: string;
+  readonly remedy: string;
+}
+
 /** Formats a duration, for example `40 s`, `12 min`, `3 h` or `2 days`. */
 export function formatAge(ms: number): string {
   const seconds = Math.floor(ms / 1000);
@@ -12,10 +17,17 @@ export function formatAge(ms: number): string {
 
 export const VOLATILE_VOTER_REASON = 'it votes, but a power loss erases its data';
 
-/** `storage` is, for example, `tmpfs`. Returns a sentence without a final period. */
+/** `storage` is, for example, `tmpfs`. */
+export function explainVolatileStorage(subject: string, storage: string): Advice {
+  return {
+    reason: `${subject} is on ${storage}, so a power loss erases what is written there`,
+    remedy: 'move it to a disk: see docs/reference/storage.md, "Volatile storage"',
+  };
+}
+
 export function formatVolatileStorage(subject: string, storage: string): string {
-  const remedy = 'move it to a disk: see docs/reference/storage.md, "Volatile storage"';
-  return `${subject} is on ${storage}, so a power loss erases what is written there; ${remedy}`;
+  const { reason, remedy } = explainVolatileStorage(subject, storage);
+  return `${reason}; ${remedy}`;
 }
 
 export function formatHeartbeatTimeout({ timeoutMs, reason }: TimeoutStatus): string {

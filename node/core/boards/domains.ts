@@ -50,8 +50,12 @@ export function formatServers(sids: readonly number[]): string {
 }
 
 /** Returns a sentence without a final period. */
-export function formatCriticalDomain({ domain, sids, remedy }: CriticalDomain): string {
-  return `if ${domain} fails, the quorum is lost (${formatServers(sids)}): ${remedy}`;
+export function formatCriticalDomain(
+  critical: Omit<CriticalDomain, 'remedy'> & { remedy?: string },
+): string {
+  const { domain, sids, remedy } = critical;
+  const problem = `if ${domain} fails, the quorum is lost (${formatServers(sids)})`;
+  return remedy === undefined ? problem : `${problem}: ${remedy}`;
 }
 
 /** Returns a sentence without a final period. */

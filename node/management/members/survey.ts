@@ -9,9 +9,10 @@ import type { Endpoint } from '../../client/transport.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
 import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { leaderViewOf } from '../../ensemble/health/reports.ts';
 import { type PortState, probePort } from '../../ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
-import { endpointOf, serversOf, versionOf } from '../../ensemble/reported-members.ts';
+import { endpointOf, isStandalone, serversOf, versionOf } from '../../ensemble/reported-members.ts';
 import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
 import type { LocalServer } from '../board/local-server.ts';
@@ -48,8 +49,6 @@ export interface Survey {
   readonly views: ReadonlyMap<number, BrdsResponse>;
   /** The leader's `brds` response, or else any response that names a leader. */
   readonly leaderView: BrdsResponse | undefined;
-  /** The members that newcomers.ts has taken out of the survey; absent if none. */
-  readonly outsiderSids?: readonly number[];
 }
 
 export const QUERY_TIMEOUT_MS = 2000;
@@ -93,19 +92,12 @@ export async function surveyEnsemble(
 export function indexViews(views: readonly BrdsResponse[]): Pick<Survey, 'views' | 'leaderView'> {
   return {
     views: new Map(views.map((view) => [view.askedSid, view])),
-    leaderView:
-      views.find(({ leaderSid, askedSid }) => leaderSid === askedSid) ??
-      views.find(({ leaderSid }) => leaderSid !== null),
+    leaderView: leaderViewOf(views),
   };
 }
 
 export function viewOf(contact: Contact | undefined): BrdsResponse | undefined {
   return contact?.response.kind === 'boards' ? contact.response.boards : undefined;
-}
-
-/** False if the server does not report its settings. */
-export function isStandalone(view: BrdsResponse | undefined): boolean {
-  return view?.settings !== undefined && serversOf(view.settings).length === 0;
 }
 
 export function hasResponded(contact: Contact | undefined): boolean {

@@ -4,6 +4,8 @@
  * interfaces), so a probe connects to the configured address and requests that process's
  * incarnation (its random id), to compare with the one in the vote.
  */
+
+import type { Advice } from '../../core/boards/board-format.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { encodeProbe } from '../../jute/initial-message.ts';
@@ -131,7 +133,8 @@ export class ElectionIdentity {
     const configured = formatAddress(address.host, address.port);
     const conflict = { sid, configured, from, isDuplicate: verdict === 'duplicate' };
     this.recentConflicts.set(sid, { conflict, atMs: timers.nowMs() });
-    if (existing?.isDuplicate !== conflict.isDuplicate) log.warn(formatIdConflict(conflict));
+    const { reason, remedy } = explainIdConflict(conflict);
+    if (existing?.isDuplicate !== conflict.isDuplicate) log.warn(`${reason}; ${remedy}`);
   }
 }
 
@@ -139,20 +142,25 @@ export function encodeProbeResponse(boot: string): Buffer {
   return Buffer.from(`${boot}\n`, 'latin1');
 }
 
-export function formatIdConflict({ sid, configured, from, isDuplicate }: IdConflict): string {
+export function explainIdConflict(conflict: IdConflict): Advice {
+  const { sid, configured, from, isDuplicate } = conflict;
   if (isDuplicate) {
-    return (
-      `two servers have the id ${sid}: one at ${configured}, as in zoo.cfg, and one at ` +
-      `${from}, which is refused; stop the second one, or give it a unique myid and an empty ` +
-      'dataDir'
-    );
+    return {
+      reason:
+        `two servers have the id ${sid}: one at ${configured}, as in zoo.cfg, and one at ` +
+        `${from}, which is refused`,
+      remedy: 'stop the second one, or give it a unique myid and an empty dataDir',
+    };
   }
   const rename = /\.local:/.test(configured)
     ? 'run picket doctor to see whether its board was renamed; '
     : '';
-  return (
-    `a server at ${from} has the id ${sid}, but server ${sid} does not respond at ` +
-    `${configured}, so it cannot lead; ${rename}if it is a clone, stop it or change its myid; ` +
-    `otherwise correct server.${sid} in zoo.cfg, or check the firewall`
-  );
+  return {
+    reason:
+      `a server at ${from} has the id ${sid}, but server ${sid} does not respond at ` +
+      `${configured}, so it cannot lead`,
+    remedy:
+      `${rename}if it is a clone, stop it or change its myid; otherwise correct server.${sid} ` +
+      'in zoo.cfg, or check the firewall',
+  };
 }

@@ -87,6 +87,7 @@ export class LocalReport {
       certificates: certificates?.(),
       failedDials: this.known.failedDials,
       volatileStorage,
+      isDegradedByStorage: this.boardState !== this.localState,
       dataProblem: data?.reason,
       onRestart: data?.onRestart,
       sensorProblem: this.localState.sensorProblem,

@@ -1,10 +1,10 @@
 /** Asks the other servers until a leader allows this one to set its damaged data aside. */
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
+import { setAsideRemedy } from '../../config/remedies.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { EnsembleReport, RepairResponse } from '../../jute/ensemble-report.ts';
 import type { EnsembleProbe } from '../../net/peer/ensemble-probe.ts';
-import { formatSetAsideCommand } from '../data-advice.ts';
 
 export interface LeaderSearchOptions {
   readonly config: PeerConfig;
@@ -41,7 +41,7 @@ export class LeaderSearch {
     if (own.length === 0 && foreign !== undefined) {
       return (
         `server ${foreign.from} serves another ensemble, ${foreign.ensemble.id}; to join it, ` +
-        `stop this server and run: ${formatSetAsideCommand(config)}`
+        setAsideRemedy(config)
       );
     }
     if (this.servers.length === 0) return 'no other server is known; list the members in zoo.cfg';

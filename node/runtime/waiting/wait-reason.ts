@@ -21,7 +21,10 @@ export type WaitingPeer = Pick<
   | 'isOutvoted'
   | 'describeCatchUp'
 >;
-export type WaitingConfig = Pick<PeerConfig, 'sid' | 'servers' | 'file' | 'configVersion'> & {
+export type WaitingConfig = Pick<
+  PeerConfig,
+  'sid' | 'servers' | 'file' | 'installation' | 'configVersion'
+> & {
   readonly voters: Pick<PeerConfig['voters'], 'max'>;
 };
 /** The last notification from each reachable peer. */

@@ -96,8 +96,8 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
     async (t) => {
       const newUser = await BrowserUser.open(t, browser, visitor.base, PHONE);
       await newUser.expectText('Degraded', 'h1');
-      await newUser.expectText('Server 3 is stopped', '.verdict');
-      await newUser.expectText('Tolerates 0 failures.');
+      await newUser.expectText('is offline', '.problems');
+      await newUser.expectText('Tolerates no failures.');
       await newUser.expectText('the power is failing', '.domains > :first-child');
       // Lease expiries are changes too. Hide them with an ACL on /ISoS, so that the bad write below
       // is the newest visible change.
@@ -121,7 +121,7 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
       await ensemble.kill(2);
       await visitor.link('Overview').tap();
       await visitor.expectText('Unhealthy', 'h1');
-      await visitor.expectText('No quorum', '.verdict');
+      await visitor.expectText('No leader', '.verdict');
       await visitor.link('History').tap();
       await visitor.expectText('Server 3 stopped');
       await visitor.goTo('tree/heating');
@@ -139,7 +139,7 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
     await ensemble.restart(2, false);
     await until('the new port', 30_000, async () => (await baseUrlOf(2)) !== previousUrl);
     const reader = await BrowserUser.open(t, browser, await baseUrlOf(2));
-    await reader.expectText('No quorum', '.verdict');
+    await reader.expectText('No leader', '.verdict');
     await reader.goTo('tree?heating');
     await reader.expectText('the tree is unavailable');
     await ensemble.restart(1, false);

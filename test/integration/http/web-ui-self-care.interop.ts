@@ -68,10 +68,7 @@ interopTest('repairs and voter changes are reported', ['chromium'], async (t) =>
     damageJournal(fileOf(kept, 'data'));
     await user.expectText('picket.repair is off', `article[aria-label="Server ${kept}"]`);
     const problem = `server ${kept}: the journal is damaged`;
-    assert.match(
-      await picket('status'),
-      new RegExp(`^Degraded.*ing damaged .*Warning: ${problem}`),
-    );
+    assert.match(await picket('status'), new RegExp(`^Degraded.*ing damaged .*Error: ${problem}`));
     assert.match(await mntr(kept), /^zk_data_damaged\t1$/m);
     const { output } = await runPicket(['doctor', '--json', fileOf(kept, 'zoo.cfg')]);
     assert.doesNotMatch(output, /restart-needed/);

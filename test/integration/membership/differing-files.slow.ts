@@ -93,8 +93,8 @@ for (const hasClientPorts of [true, false]) {
       () => newServer.runtime.peer.members.differingLists.size === 2,
     );
     const status = await queryStatus(newServer);
-    assert.match(status, /Server 3 is not serving: .* lists the voters 1, 2, without server 3/);
-    assert.match(status, /server 1 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
+    assert.match(status, /server 3 is not serving: .* lists the voters 1, 2, without server 3/);
+    assert.match(status, /the voters are 1, 2, 3 on server 3, but 1, 2 on servers 1 and 2/);
     assert.doesNotMatch(status, /earlier versions|Healthy\.|writes are unavailable/);
     assert.ok(
       status.endsWith(`exit ${hasClientPorts ? ExitCode.impaired : ExitCode.noQuorum}`),
@@ -113,7 +113,7 @@ test('a different or missing cluster key is reported on both sides', async (t) =
   assert.equal(other.log.count(/warn: the cluster key differs .* and server 2, so/), 1);
   assert.equal(keyless.log.count(/server 2 \(this server has none\)/), 1);
   assert.equal(leader.log.count(/key differs .* server (3,|4 \(server 4 has none\))/), 2);
-  assert.match(await queryStatus(leader), /key differs between server 2 and servers 3 and 4/);
+  assert.match(await queryStatus(leader), /cluster key of servers 3 and 4 differs/);
   await other.stop();
   await eventually(
     'server 3 to be forgotten',

@@ -94,7 +94,7 @@ test('after init on a new card, every board names the newcomer and join --replac
   await c.server?.stop();
   const status = await awaitStatus(b, /^Unhealthy.* 1 of 3 voters is online.* 1 \S+ offline/);
   assert.match(status, remedy);
-  assert.match(status, /bring back 1 of servers 1 and 3.* picket recover/);
+  assert.match(status, /bring back 1 of servers 1 and 3.* recover --manage-services/);
   for (const text of [status, await diagnose(b)])
     assert.doesNotMatch(text, /set-aside|same picket.cluster.keyFile/);
   await c.restart();

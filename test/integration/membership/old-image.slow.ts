@@ -40,7 +40,7 @@ test('an image of the first board stops serving, keeps its data, and rejoins', a
 
   await c.server?.stop();
   const named = /server 1 \S+ has stopped serving, because its data is an old copy.*join --replace/;
-  const waysOut = /bring back 1 of servers 1 and 3.* sudo .* recover /;
+  const waysOut = /bring back 1 of servers 1 and 3.* recover --manage-services /;
   await awaitStatus(b, /^Unhealthy.* 1 of 3 voters is online.* 1 \S+ offline/);
   for (const text of [await awaitStatus(b, waysOut), await diagnose(b)]) {
     for (const pattern of [named, waysOut]) assert.match(text, pattern);

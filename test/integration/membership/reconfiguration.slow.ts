@@ -201,7 +201,7 @@ describe('dynamic reconfiguration', { timeout: 300_000 }, () => {
     }
     await awaitOutput(
       ['status', '--server', hostPort(serverOf(1))],
-      /those of reconfiguration \w+, not those in the zoo\.cfg.*Server 1 is not a member/,
+      /those of reconfiguration \w+, not those in the zoo\.cfg.*server 1 is not a member/,
     );
   });
 

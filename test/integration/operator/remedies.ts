@@ -143,7 +143,16 @@ async function followAdvice(
     await repeatJoin(site, board, other);
     return true;
   }
-  const args = splitWords(COMMAND.exec(message)?.[1] ?? '');
+  const leave = /picket (leave --local [^;]*)/.exec(message)?.[1];
+  if (leave !== undefined) {
+    if (board.isRunning) await checkAdviceAgrees(board, 'picket leave --local');
+    await board.stop();
+    expectSuccess(await board.picket(splitWords(leave)));
+    await repeatJoin(site, board, other);
+    return true;
+  }
+  // These boards have no service manager, so the server is stopped and started below.
+  const args = splitWords(COMMAND.exec(message)?.[1]?.replace('--manage-services', '') ?? '');
   const isOutdated = board.serverLines.sort().join() !== linesOf(members).join();
   // Once the ensemble has stored its members, roles that changed by themselves need no edit.
   const isHarmless =

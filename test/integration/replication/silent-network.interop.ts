@@ -52,10 +52,7 @@ describe('a misbehaving network', { skip }, () => {
     await awaitAllServing([one, two]);
     const status = one.picket(['status', '--server', '127.0.0.1:2181']);
     await status.exited;
-    assert.match(
-      status.output,
-      /Warning: a server at 10\.99\.0\.4:3888 has the id 3.*10\.99\.0\.3/s,
-    );
+    assert.match(status.output, /Error: a server at 10\.99\.0\.4:3888 has the id 3.*10\.99\.0\.3/s);
   });
 
   it('a server that connects from a different source address can lead', async (t) => {

@@ -129,7 +129,7 @@ describe('restoring three voters and an observer', () => {
       }
       await Promise.all([start(1, 2), ensemble.pid(3) ?? ensemble.restart(3, false)]);
       assert.equal(await exists(1, '/later'), false);
-      await awaitReport(3, /stop this server and run: picket set-aside/);
+      await awaitReport(3, /stop the server and run: picket set-aside/);
       await kill(3);
       assert.match(await picket('log', 'dump', fileOf(3, 'data')), /\/later/);
       await picket('set-aside', fileOf(3, 'zoo.cfg'));
@@ -145,7 +145,7 @@ describe('restoring three voters and an observer', () => {
     await restore(3);
     await ensemble.restart(3, false);
     await start(1, 2);
-    await awaitReport(3, /stop this server and run: picket set-aside/);
+    await awaitReport(3, /stop the server and run: picket set-aside/);
     assert.equal(await exists(1, '/kept'), true);
     assert.ok(epochOf(await write(1)) < epochOf(token) + 100);
   });

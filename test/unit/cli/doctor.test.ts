@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FINDING_CODES, finding, rankFindings } from '../../../node/admin/health/finding.ts';
-import { unreportedFindings } from '../../../node/cli/doctor/agreement-findings.ts';
 import { redactText } from '../../../node/cli/doctor/bundle.ts';
 import { flushFindings } from '../../../node/cli/doctor/flush-test.ts';
-import { sharedSettings } from '../../../node/config/config-text.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
@@ -28,17 +26,6 @@ describe('the findings of picket doctor', () => {
       rows.flatMap(([codes]) => codesIn(codes)),
       FINDING_CODES,
     );
-  });
-
-  it('name the servers that are too old to report their access settings', () => {
-    const { config } = loadConfig('dataDir=/d\nclientPort=2181', { file: 'zoo.cfg' });
-    const views = [
-      { askedSid: 1, settings: sharedSettings(config) },
-      { askedSid: 2, settings: { tickTime: '2000' } },
-      { askedSid: 3 },
-    ];
-    assert.match([...unreportedFindings(views)][0]?.text ?? '', /servers 2 and 3 .*not compared/);
-    assert.deepEqual([...unreportedFindings(views.slice(0, 1))], []);
   });
 
   it('rate the flush test by its median, so that one stall is no finding', () => {

@@ -4,38 +4,34 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
 import { srvrStatusLines, statusLines } from '../../../node/cli/status/status-text.ts';
 import { parseSrvr } from '../../../node/client/srvr-response.ts';
 import { formatAge } from '../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
 import { LAGGING } from '../../../node/core/zab/leader/catch-up.ts';
 import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
-import {
-  type BoardStatus,
-  type EnsembleStatus,
-  queryEnsembleStatus,
-} from '../../../node/ensemble/ensemble-status.ts';
+import { assess } from '../../../node/ensemble/ensemble-status.ts';
+import { judge } from '../../../node/ensemble/health/verdict.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
 
-function boardStatus(sid: number, overrides: Partial<BoardStatus> = {}): BoardStatus {
-  const { sinceMs, ...fields } = board(sid, { host: `board${sid}.local` });
-  return { ...fields, forMs: sinceMs, ...overrides };
+type Overrides = Partial<BoardView> & { forMs?: number };
+
+function boardStatus(sid: number, { forMs, ...overrides }: Overrides = {}): BoardView {
+  const sinceMs = forMs === undefined ? null : status({ boards: [] }).timeMs - forMs;
+  return board(sid, { host: `board${sid}.local`, sinceMs, ...overrides });
 }
 
-function status(overrides: Partial<EnsembleStatus> = {}): EnsembleStatus {
-  return {
-    state: 'well',
-    toldBySid: 1,
-    leaderSid: 2,
-    mayFail: 1,
-    boards: [boardStatus(1), boardStatus(2, { role: 'leading' }), boardStatus(3)],
-    hasGroups: false,
-    domains: { lethal: [], shared: [] },
-    voters: { own: '1:2:3', others: [], remembered: ['1:2:3'] },
-    ...overrides,
-  };
+function status(overrides: Partial<BrdsResponse> = {}): BrdsResponse {
+  const boards = [boardStatus(1), boardStatus(2, { role: 'leading' }), boardStatus(3)];
+  return { ...boardsView(ensemble({ boards })), version: '', ...overrides };
+}
+
+function render(view: BrdsResponse, askedSid: number, showsHardware = false): string[] {
+  const assessment = assess(view, new Map(), view.timeMs);
+  return statusLines(assessment.status, judge(assessment), askedSid, showsHardware);
 }
 
 const NO_READINGS = { health: null, celsius: null, card: null, behind: null } as const;
@@ -44,48 +40,45 @@ describe('picket status output', () => {
   it('warns about different voter lists, and shows which voters a server waits for', () => {
     const others = [{ sid: 3, voters: '1:2' }];
     const voters = { own: '1:2:3', others, remembered: ['1:2:3:4:5'] };
-    const serving = statusLines(status({ voters }), 1).join(' ');
-    assert.match(
-      serving,
-      /server 3 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3 at server 1/,
-    );
+    const serving = render(status({ voters }), 1).join(' ');
+    assert.match(serving, /files differ: the voters are .*1, 2 on server 3/);
     assert.doesNotMatch(serving, /last served/);
     const boards = [boardStatus(1, { role: 'looking' }), boardStatus(2), boardStatus(3)];
-    const looking = statusLines(status({ voters, boards, leaderSid: null }), 1).join(' ');
+    const looking = render(status({ voters, boards, leaderSid: null }), 1).join(' ');
+    assert.match(looking, /^Unhealthy\. No leader.* The voters in this server's zoo.cfg differ/);
     assert.match(
       looking,
-      /^Unhealthy\. This server has no leader, and the voters in its zoo.cfg differ/,
-    );
-    assert.match(
-      looking,
-      /Server 1 last served with the voters 1, 2, 3, 4, 5, and it needs a majority/,
+      /server 1 last served with the voters 1, 2, 3, 4, 5, and it needs a majority/,
     );
   });
 
-  it('is degraded while an observer is too far behind', async () => {
+  it('is degraded while an observer is too far behind', () => {
     const observer = board(4, { role: 'observing', isObserver: true, catchUp: LAGGING });
     const boards = [board(1), board(2, { role: 'leading' }), board(3), observer];
-    const view = { ...boardsView(ensemble({ boards })), version: '0.5.0' };
-    const result = await queryEnsembleStatus(view, { host: '127.0.0.1', port: 0 });
-    assert.match(statusLines(result, 1).join(' '), /^Degraded.* observing .* too far behind/);
+    assert.match(
+      render(status({ boards }), 1).join(' '),
+      /^Degraded.* observing .* too far behind/,
+    );
   });
 
   it('does not warn about a server that waits to be added', () => {
     const notes = (askedSid: number, own: string, others: Record<number, string>): string => {
       const lists = Object.entries(others).map(([sid, voters]) => ({ sid: Number(sid), voters }));
       const voters = { own, others: lists, remembered: [] };
-      const overrides = { voters, leaderSid: 1, isReconfigurable: true } as const;
-      return statusLines(status(overrides), askedSid).join(' ');
+      const reconfigurable = { quorumPort: 1, electionPort: 2 };
+      const overrides = { askedSid, voters, leaderSid: 1, reconfigurable };
+      return render(status(overrides), askedSid).join(' ');
     };
     const atMember = notes(2, '1:2:3', { 3: '1:2', 4: '1:2:3:4' });
     const atNewcomer = notes(4, '1:2:3:4', { 1: '1:2:3', 2: '1:2:3' });
-    for (const text of [atMember, atNewcomer]) assert.match(text, /Server 4 is not a member yet/);
-    assert.deepEqual(atMember.match(/Warning: server \d/g), ['Warning: server 3']);
-    assert.doesNotMatch(atNewcomer, /Warning/);
+    for (const text of [atMember, atNewcomer])
+      assert.match(text, /Note: server 4 is not a member yet/);
+    assert.match(atMember, /Error: .* 1, 2 on server 3/);
+    assert.doesNotMatch(atNewcomer, /Warning|Error/);
   });
 
   it('is a headline and a table for a healthy ensemble', () => {
-    assert.deepEqual(statusLines(status(), 1), [
+    assert.deepEqual(render(status(), 1), [
       'Healthy. Leader: server 2. Tolerates 1 failure.',
       '',
       'server  host          role       health   temp   lag  disk',
@@ -96,7 +89,7 @@ describe('picket status output', () => {
   });
 
   it('states the fault tolerance in the headline only if it is known', () => {
-    const headline = (mayFail: number | null) => statusLines(status({ mayFail }), 1)[0];
+    const headline = (mayFail: number | null) => render(status({ mayFail }), 1)[0];
     assert.equal(headline(null), 'Healthy. Leader: server 2.');
     assert.equal(headline(2), 'Healthy. Leader: server 2. Tolerates 2 failures.');
   });
@@ -111,7 +104,7 @@ describe('picket status output', () => {
     const ensembleStatus = status({
       boards: boards.map((it, i) => (i < 2 ? it : { ...it, role: 'offline' })),
     });
-    const lines = statusLines(ensembleStatus, 1, true);
+    const lines = render(ensembleStatus, 1, true);
     assert.deepEqual(
       lines.filter((line) => line.startsWith('        ')),
       [
@@ -121,7 +114,7 @@ describe('picket status output', () => {
         '        no hardware details: no host agent is running on this board',
       ],
     );
-    assert.equal(statusLines(ensembleStatus, 1).length, lines.length - 4);
+    assert.equal(render(ensembleStatus, 1).length, lines.length - 4);
   });
 
   it('shows why and for how long a board is unhealthy, followed by notes', () => {
@@ -148,11 +141,8 @@ describe('picket status output', () => {
     ];
     const remedy = 'move server 2 to power=c';
     const domains = { lethal: [{ domain: 'power=a', sids: [1, 2], remedy }], shared: ['site=x'] };
-    const lines = statusLines(
-      status({ state: 'impaired', toldBySid: 2, mayFail: 0, boards, domains }),
-      1,
-    );
-    assert.deepEqual(lines, [
+    const lines = render(status({ askedSid: 2, mayFail: 0, boards, domains }), 1);
+    assert.deepEqual(lines.slice(0, 21), [
       'Degraded. Leader: server 2. Tolerates no failures.',
       '',
       'server  host          role       health    temp   lag  disk',
@@ -169,10 +159,16 @@ describe('picket status output', () => {
       'The queried server 1 has no leader; this view is from server 2.',
       'The health of server 5 is unknown: Apache ZooKeeper and earlier versions of',
       'Picket do not report it.',
-      'Warning: if power=a fails, the quorum is lost (servers 1 and 2): move server 2',
-      'to power=c.',
-      'Note: all voters are in site=x: if it fails, so does the ensemble.',
+      '',
+      'Error: server 3 (board3.local) is offline.',
+      '  Remedy: check its power and network, and run there:',
+      '    sudo picket doctor',
+      '  if its card is dead, see docs/operate/recovery.md, "Replacing a disk".',
     ]);
+    assert.match(
+      lines.join(' '),
+      /Warning: if power=a fails.* to power=c.*Note: all voters are in/,
+    );
   });
 
   it('fits in 80 columns, even with long names', () => {
@@ -180,7 +176,7 @@ describe('picket status output', () => {
     const boards = [1, 2, 3].map((sid) =>
       boardStatus(sid, { host, role: null, reason: 'x'.repeat(200) }),
     );
-    const lines = statusLines(status({ boards: boards.map((it) => ({ ...it, health: null })) }), 1);
+    const lines = render(status({ boards: boards.map((it) => ({ ...it, health: null })) }), 1);
     assert.deepEqual(
       lines.filter((line) => line.length > 80),
       [],
@@ -196,11 +192,11 @@ describe('picket status output', () => {
   ] as const) {
     it(`explains what an election needs when there is no leader: ${roles}`, () => {
       const boards = roles.split(' ').map((role, i) => {
-        return boardStatus(i + 1, { role: role as BoardStatus['role'] });
+        return boardStatus(i + 1, { role: role as BoardView['role'] });
       });
-      const noLeader = { state: 'noQuorum', leaderSid: null, mayFail: null } as const;
+      const noLeader = { leaderSid: null, mayFail: null } as const;
       const text = (overrides = {}): string => {
-        const lines = statusLines(status({ ...noLeader, boards, ...overrides }), 1);
+        const lines = render(status({ ...noLeader, boards, ...overrides }), 1);
         return lines.slice(0, lines.indexOf('')).join(' ');
       };
       assert.equal(text(), `Unhealthy. No leader, so writes are unavailable. ${outlook}`);

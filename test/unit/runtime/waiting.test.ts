@@ -34,6 +34,7 @@ function startWaiting(
       voters: { max: 0 },
       sid: 1,
       file: 'zoo.cfg',
+      installation: 'manual',
       servers,
       maxNotificationIntervalMs: 60_000,
       initLimitTicks: 10,

@@ -82,7 +82,8 @@ export async function request(
   }
   const { error } = await response.json().catch(() => ({}));
   if (response.status === 401 && isAnonymousRead && authorization.peek() === null) {
-    loginRequirement.value = error ?? '';
+    // The message is missing if the request was aborted meanwhile.
+    loginRequirement.value = error ?? loginRequirement.peek() ?? 'This server requires a login.';
   }
   // Log out, or the rejected credentials would fail every request, even for the boards view.
   if ([401, 429].includes(response.status) && login !== null && login === authorization.peek()) {

@@ -10,7 +10,7 @@ import { ensembleHealth } from './boards/health.ts';
 import { boards, outage, startLive } from './live.ts';
 import { Dialogs } from './parts/dialog.tsx';
 import { toSentence } from './parts/format.ts';
-import { Account } from './parts/login.tsx';
+import { Account, LoginPage } from './parts/login.tsx';
 import { linkTo, route } from './route.ts';
 import { VIEWS } from './views.ts';
 
@@ -36,7 +36,7 @@ function App(): VNode {
             </a>
           ))}
         </nav>
-        <Account />
+        {loginRequirement.value === null && <Account />}
       </header>
       {outage.value !== null && loginRequirement.value === null && (
         <p class="outage" role="alert">
@@ -52,7 +52,7 @@ function App(): VNode {
         {loginRequirement.value === null ? (
           <view.Body key={view.staysMounted || path} path={path} />
         ) : (
-          <p class="note">{loginRequirement.value}</p>
+          <LoginPage requirement={loginRequirement.value} />
         )}
       </main>
       <Dialogs />
@@ -61,7 +61,7 @@ function App(): VNode {
 }
 
 function HealthDot(): VNode | null {
-  if (boards.value === null) return null;
+  if (boards.value === null || loginRequirement.value !== null) return null;
   const { tone, title } = ensembleHealth(boards.value);
   return <span class={`dot ${outage.value === null ? tone : 'unknown'}`} title={title} />;
 }

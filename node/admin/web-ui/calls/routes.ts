@@ -1,6 +1,6 @@
 /** The routes under `api/`, by name and method. docs/reference/http-api.md describes each. */
 import { HttpError } from '../../../http/http-error.ts';
-import type { CurrentUser, EventsResponse } from '../api-types.ts';
+import type { BoardsResponse, CurrentUser, EventsResponse } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 import { buildBoardsResponse } from '../queries/boards.ts';
 import type { ApiCall } from './call.ts';
@@ -17,7 +17,7 @@ type RouteTable = Readonly<Record<string, Readonly<Record<string, (call: ApiCall
 
 export const API_ROUTES: RouteTable = {
   me: { GET: getMe },
-  boards: { GET: ({ ui }) => buildBoardsResponse(ui.runtime, ui.view()) },
+  boards: { GET: getBoards },
   events: { GET: getEvents },
   samples: { GET: ({ ui }) => ui.samples.newest() },
   live: { GET: openStream },
@@ -46,19 +46,24 @@ function getMe({ caller: { user, auth }, ui }: ApiCall): CurrentUser {
   return { user, isWritable, ...(isCertificate ? { isCertificate } : {}) };
 }
 
+async function getBoards({ caller, ui }: ApiCall): Promise<BoardsResponse> {
+  return buildBoardsResponse(ui, await ui.health.awaitVerdict(caller.user !== null));
+}
+
 function getEvents({ caller, ui: { events } }: ApiCall): EventsResponse {
   const refusals = events.refusals.newestFirst(caller.user !== null);
   return { events: events.newestFirst(), refusals };
 }
 
 /** An invalid path is treated as a missing znode, so the stream still delivers board state. */
-function openStream({ exchange, ui, access, query }: ApiCall): void {
+function openStream({ exchange, ui, access, query, caller }: ApiCall): void {
   const branches = query.get('branches')?.split('\n') ?? [];
   const { liveBranchesMax } = WEB_UI_LIMITS;
   if (branches.length > liveBranchesMax) {
     throw new HttpError(400, `The parameter branches is limited to ${liveBranchesMax} paths.`);
   }
-  ui.live.add(exchange.events(), access, query.get('path') || null, branches);
+  const [path, isLoggedIn] = [query.get('path') || null, caller.user !== null];
+  ui.live.add({ stream: exchange.events(), access, isLoggedIn, path, branches });
 }
 
 /** Replaces the registry's 413 message, whose advice does not apply to the web UI. */

@@ -1,10 +1,14 @@
 /** Builds the web UI's board state from this server's local knowledge. */
 import { formatCriticalDomain, formatSharedDomain } from '../../../core/boards/domains.ts';
 import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
-import type { ServerView } from '../../view/view-types.ts';
+import type { Verdict } from '../../health/finding.ts';
 import type { BoardsResponse } from '../api-types.ts';
+import type { WebUiDependencies } from '../dependencies.ts';
 
-export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): BoardsResponse {
+export function buildBoardsResponse(
+  { runtime, view }: WebUiDependencies,
+  health: Verdict,
+): BoardsResponse {
   const {
     timeMs,
     askedSid,
@@ -14,7 +18,7 @@ export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): Boa
     domains,
     waitsFor = null,
     automaticVoters,
-  } = view.boards;
+  } = view().boards;
   const risks = [
     ...domains.lethal.map(formatCriticalDomain),
     ...domains.shared.map(formatSharedDomain),
@@ -34,6 +38,7 @@ export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): Boa
     mayFail,
     waitsFor,
     boards,
+    health,
     risks,
     criticalDomains,
     tree,

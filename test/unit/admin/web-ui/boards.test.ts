@@ -26,7 +26,8 @@ function board(sid: number, fields: Partial<Board> = {}): Board {
 }
 
 function viewOf(boards: Board[], leaderSid: number | null = 2): BoardsResponse {
-  const rest = { mayFail: null, waitsFor: null, risks: [], criticalDomains: [] };
+  const health = { title: 'Healthy', severity: null, text: '', findings: [] } as const;
+  const rest = { health, mayFail: null, waitsFor: null, risks: [], criticalDomains: [] };
   return { timeMs: NOW_MS, askedSid: 1, leaderSid, boards, tree: 'current', ...rest };
 }
 

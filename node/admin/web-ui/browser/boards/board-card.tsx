@@ -1,9 +1,8 @@
 /** One board's state and readings. Readings that the board does not report are omitted. */
 
 import type { VNode } from 'preact';
-import { formatAge, formatVolatileStorage } from '../../../../core/boards/board-format.ts';
+import { formatAge } from '../../../../core/boards/board-format.ts';
 import { isServingRole } from '../../../../core/boards/board-report.ts';
-import { formatFailoverRisk } from '../../../../core/boards/failover-risks.ts';
 import { printable } from '../../../../core/printable.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
 import { serverColor } from '../charts/metrics.ts';
@@ -82,17 +81,13 @@ function RolePill({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
 }
 
 function Problem({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
-  const { sid, health, reason, sinceMs, rejoinsAtMs, failoverRisk, volatileStorage } = board;
+  const { sid, health, reason, sinceMs, rejoinsAtMs } = board;
   // For another server that has failed, the reason comes from its dying gasp.
   const isHaltReason = health === 'failed' && sid !== view.askedSid && reason !== '';
   const isLost = stateOf(board, view).tone === 'bad';
   const explanation =
     board.catchUp ||
     (isHaltReason ? `halt reason: ${reason}` : reason) ||
-    board.dataProblem ||
-    (failoverRisk && formatFailoverRisk(sid, failoverRisk)) ||
-    (volatileStorage && !isLost && formatVolatileStorage('its data', volatileStorage)) ||
-    (!isLost && board.sensorProblem) ||
     (isLost ? 'No contact. Check its power supply and network cable' : '');
   if (explanation === '') return null;
   return (

@@ -7,10 +7,10 @@ import { printable } from '../../../../core/printable.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
 import { Charts, RangeChoice } from '../charts/charts.tsx';
 import { boards, outage } from '../live.ts';
-import { toSentence } from '../parts/format.ts';
 import { BoardCard } from './board-card.tsx';
 import { BridgeCard } from './bridge-card.tsx';
 import { ensembleHealth, stateOf, TONES } from './health.ts';
+import { Problems } from './problems.tsx';
 import { Timeline } from './timeline.tsx';
 
 export function BoardsView(): VNode {
@@ -33,19 +33,12 @@ export function BoardsView(): VNode {
         {isConnected && <BridgeCard view={view} />}
       </div>
       <div class={isConnected ? 'stack' : 'stack stale'}>
+        <Problems findings={view.health.findings} />
         <BoardGroups view={view} />
         {view.automaticVoters && (
           <section class="note" aria-label="Automatic voters">
             {formatVoterStatus(view.automaticVoters, view.boards).map((line) => (
               <p key={line}>{printable(line)}</p>
-            ))}
-          </section>
-        )}
-        {view.risks.length > 0 && (
-          <section class="note warn">
-            <h2>Single points of failure</h2>
-            {view.risks.map((risk) => (
-              <p key={risk}>{toSentence(risk)}</p>
             ))}
           </section>
         )}

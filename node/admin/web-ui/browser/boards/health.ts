@@ -1,11 +1,10 @@
 /** Maps board and ensemble health to a color and a label. */
 import { type BoardView, isServingRole } from '../../../../core/boards/board-report.ts';
-import { formatServers } from '../../../../core/boards/domains.ts';
 import type { BoardsResponse } from '../../api-types.ts';
-import { pluralize, toSentence } from '../parts/format.ts';
 
 /** Status colors (CSS classes), from most to least severe. */
 export const TONES = ['bad', 'warn', 'unknown', 'good'] as const;
+export const SEVERITY_TONES = { error: 'bad', warning: 'warn', note: 'unknown' } as const;
 
 export interface State {
   readonly tone: (typeof TONES)[number];
@@ -39,27 +38,6 @@ export function stateOf(
   return { tone: 'good', title: 'Healthy' };
 }
 
-export function ensembleHealth(view: BoardsResponse): State & { readonly text: string } {
-  const { boards, leaderSid, mayFail, askedSid, waitsFor } = view;
-  if (leaderSid === null) {
-    const text = `No quorum. Server ${askedSid} has no leader and cannot accept writes.`;
-    const reason = toSentence(waitsFor ?? 'An election is in progress');
-    return { tone: 'bad', title: 'Unhealthy', text: `${text} ${reason}` };
-  }
-  const tolerance = mayFail === null ? '' : ` Tolerates ${pluralize(mayFail, 'failure')}.`;
-  const text =
-    boards.length === 1
-      ? 'Standalone server: no failover.'
-      : `Leader: server ${leaderSid}.${tolerance}`;
-  const affected = boards.filter((board) => ['bad', 'warn'].includes(stateOf(board, view).tone));
-  const [first] = affected;
-  if (first === undefined) {
-    const isKnown = boards.every(({ health }) => health !== null);
-    const caveat = isKnown ? '' : ' Some servers do not report their health.';
-    return { tone: 'good', title: 'Healthy', text: text + caveat };
-  }
-  const state =
-    affected.length === 1 ? `is ${stateOf(first, view).title.toLowerCase()}` : 'need attention';
-  const problem = toSentence(`${formatServers(affected.map(({ sid }) => sid))} ${state}`);
-  return { tone: 'warn', title: 'Degraded', text: `${problem} ${text}` };
+export function ensembleHealth({ health }: BoardsResponse): State & { readonly text: string } {
+  return { ...health, tone: health.severity === null ? 'good' : SEVERITY_TONES[health.severity] };
 }

@@ -118,6 +118,8 @@ function Dialog({ entry }: { readonly entry: Entry }): VNode {
 
 interface FormProps {
   readonly action: string;
+  /** False outside a dialog. */
+  readonly hasCancel?: boolean;
   readonly cancelLabel?: string;
   readonly isDangerous?: boolean;
   readonly isDisabled?: boolean;
@@ -153,9 +155,11 @@ export function Form(props: FormProps): VNode {
       {children}
       {error !== null && <ErrorNote error={error} />}
       <div class="actions">
-        <button type="button" onClick={onBack ?? closeDialog}>
-          {onBack === undefined ? (props.cancelLabel ?? 'Cancel') : 'Back'}
-        </button>
+        {props.hasCancel !== false && (
+          <button type="button" onClick={onBack ?? closeDialog}>
+            {onBack === undefined ? (props.cancelLabel ?? 'Cancel') : 'Back'}
+          </button>
+        )}
         <button type="submit" class={isDangerous ? 'danger' : 'primary'} disabled={isDisabled}>
           {action}
         </button>

@@ -18,6 +18,6 @@ export function sizeText(bytes: number): string {
 }
 
 export function toSentence(text: string): string {
-  const punctuated = printable(/[.?]$/.test(text) ? text : `${text}.`);
+  const punctuated = printable(/[.?:]$/.test(text) ? text : `${text}.`);
   return punctuated.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
 }

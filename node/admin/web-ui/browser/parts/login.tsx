@@ -20,6 +20,16 @@ export function Account(): VNode {
   );
 }
 
+/** Takes the place of every view while the server admits no visitors. */
+export function LoginPage({ requirement }: { readonly requirement: string }): VNode {
+  return (
+    <section class="card login">
+      <h1>Log in to Picket</h1>
+      <Login requirement={requirement} />
+    </section>
+  );
+}
+
 export function promptLogin(onDone?: () => void): void {
   openDialog('Log in', <Login onDone={onDone} />);
 }
@@ -52,7 +62,12 @@ export function WriteActionButton({
   );
 }
 
-function Login({ onDone }: { readonly onDone: (() => void) | undefined }): VNode {
+interface LoginProps {
+  readonly onDone?: (() => void) | undefined;
+  readonly requirement?: string;
+}
+
+function Login({ onDone, requirement }: LoginProps): VNode {
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
   const submit = async (): Promise<void> => {
@@ -61,8 +76,8 @@ function Login({ onDone }: { readonly onDone: (() => void) | undefined }): VNode
     onDone?.();
   };
   return (
-    <Form action="Log in" onSubmit={submit}>
-      <p>Log in as a digest user that appears in an ACL, or as a SASL user.</p>
+    <Form action="Log in" onSubmit={submit} hasCancel={requirement === undefined}>
+      <p>{requirement ?? 'Log in as a digest user that appears in an ACL, or as a SASL user.'}</p>
       <Field label="User" autocomplete="username" value={user} onInput={setUser} />
       <Field
         label="Password"
@@ -70,6 +85,9 @@ function Login({ onDone }: { readonly onDone: (() => void) | undefined }): VNode
         value={password}
         onInput={setPassword}
       />
+      <p class="quiet">
+        An operator adds users with <code>sudo picket user add NAME</code>.
+      </p>
       {!isSecureContext && (
         <p class="quiet">The password is sent unencrypted. Others on this network can read it.</p>
       )}

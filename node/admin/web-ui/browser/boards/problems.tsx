@@ -1,0 +1,30 @@
+/** The ensemble's problems, each with its remedy. */
+import type { VNode } from 'preact';
+import { printable } from '../../../../core/printable.ts';
+import { type Finding, SEVERITY_LABELS, splitCommands } from '../../../health/finding.ts';
+import { toSentence } from '../parts/format.ts';
+import { SEVERITY_TONES } from './health.ts';
+
+export function Problems({ findings }: { readonly findings: readonly Finding[] }): VNode | null {
+  if (findings.length === 0) return null;
+  return (
+    <section class="card problems" aria-label="Problems">
+      {findings.map(({ severity, text, remedy = '' }) => (
+        <div key={text} class="problem">
+          <span class={`pill ${SEVERITY_TONES[severity]}`}>{SEVERITY_LABELS[severity]}</span>
+          <div>
+            {withCommands(text)}
+            {withCommands(remedy)}
+          </div>
+        </div>
+      ))}
+    </section>
+  );
+}
+
+function withCommands(text: string): VNode[] {
+  return splitCommands(text).flatMap(({ prose, command }) => [
+    <p key={prose}>{toSentence(prose)}</p>,
+    ...(command === undefined ? [] : [<pre key={command}>{printable(command)}</pre>]),
+  ]);
+}

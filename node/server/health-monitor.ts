@@ -1,0 +1,77 @@
+/**
+ * Gives the web UI the verdict of `picket status`, from the same queries. The other servers are
+ * queried only while somebody looks, so that an idle board pays nothing.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Verdict } from '../admin/health/finding.ts';
+import type { ServerView } from '../admin/view/view-types.ts';
+import { type BrdsResponse, brdsResponse } from '../admin/words/boards.ts';
+import { createDial } from '../client/dial.ts';
+import type { Endpoint } from '../client/transport.ts';
+import type { PeerConfig } from '../config/peer-config.ts';
+import { assess, queryMembers, type Responses } from '../ensemble/ensemble-status.ts';
+import { judge } from '../ensemble/health/verdict.ts';
+
+const INTERVAL_MS = 5000;
+const AGE_MS_MAX = 3 * INTERVAL_MS;
+/** A dead board must not hold up a request for long. */
+const WAIT_MS = 1200;
+
+export class HealthMonitor {
+  private readonly config: PeerConfig;
+  private readonly view: () => ServerView;
+  private last: { atMs: number; own: BrdsResponse; responses: Responses } | undefined;
+  private pending: Promise<void> | undefined;
+  private endpoint: Endpoint | undefined;
+
+  constructor(config: PeerConfig, view: () => ServerView) {
+    this.config = config;
+    this.view = view;
+  }
+
+  /** From this server's current view, and the recent responses that it does not contradict. */
+  verdict(isLoggedIn: boolean): Verdict {
+    const own = brdsResponse(this.view());
+    const { last } = this;
+    const ageMs = performance.now() - (last?.atMs ?? -Infinity);
+    const valid = [...(last && ageMs < AGE_MS_MAX ? last.responses : [])].filter(
+      ([sid]) => stateOf(sid, own) === stateOf(sid, last?.own),
+    );
+    if (ageMs >= INTERVAL_MS || valid.length !== last?.responses.size) {
+      this.pending ??= this.query(own).finally(() => {
+        this.pending = undefined;
+      });
+    }
+    return judge(assess(own, new Map(valid), Date.now()), isLoggedIn);
+  }
+
+  /** For a caller that asks only once. */
+  async awaitVerdict(isLoggedIn: boolean): Promise<Verdict> {
+    const verdict = this.verdict(isLoggedIn);
+    if (this.pending === undefined) return verdict;
+    await Promise.race([this.pending, delay(WAIT_MS, null, { ref: false })]);
+    return this.verdict(isLoggedIn);
+  }
+
+  private async query(own: BrdsResponse): Promise<void> {
+    this.endpoint ??= await ownEndpoint(this.config);
+    const responses = this.endpoint ? await queryMembers(own, this.endpoint, 'all') : new Map();
+    this.last = { atMs: performance.now(), own, responses };
+  }
+}
+
+function stateOf(sid: number, view: BrdsResponse | undefined): string {
+  const { role, health, dataProblem, catchUp } = view?.boards.find((it) => it.sid === sid) ?? {};
+  return [view?.leaderSid, role, health, dataProblem, catchUp === undefined].join();
+}
+
+/** Undefined while the stores are unusable, which the client port reports. */
+async function ownEndpoint(config: PeerConfig): Promise<Endpoint | undefined> {
+  const host = 'localhost';
+  if (config.clientPort !== 0) return { host, port: config.clientPort };
+  const { loadClientTls } = await import('../client/tls-stores.ts');
+  const storeNames = { keyStore: 'ssl.keyStore.location', trustStore: 'ssl.trustStore.location' };
+  const tls = await loadClientTls({ config: config.tls.client, storeNames, isFromZooCfg: true });
+  if (typeof tls === 'string') return undefined;
+  return { host, port: config.secureClientPort, dial: createDial({ tls }), isSecure: true };
+}

@@ -1,0 +1,122 @@
+/** The list of problems and the verdict that `status`, `doctor` and the web UI share. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { splitCommands } from '../../../node/admin/health/finding.ts';
+import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
+import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
+import { assess } from '../../../node/ensemble/ensemble-status.ts';
+import { findProblems } from '../../../node/ensemble/health/problems.ts';
+import { judge } from '../../../node/ensemble/health/verdict.ts';
+import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
+
+type Fields = Partial<BrdsResponse>;
+
+const SETTINGS = { 'server.1': 'a:1:2', skipACL: 'no' };
+const [OLD_ID, NEW_ID] = ['0123456789abcdef', 'fedcba9876543210'];
+const WITHOUT_3 = [board(1), board(2, { role: 'leading' }), board(3, { role: 'offline' })];
+
+/** The responses pass through the decoder. Server 1 is queried first. */
+function assessOf(first: Fields, others: Record<number, Fields> = {}) {
+  const respond = (askedSid: number, fields: Fields): BrdsResponse => {
+    const view = { ...boardsView(ensemble({ askedSid })), settings: SETTINGS, ...fields };
+    return decodeBoards(JSON.stringify(view)) ?? assert.fail();
+  };
+  const responses = Object.entries(others).map(
+    ([sid, it]) => [Number(sid), { kind: 'boards', boards: respond(Number(sid), it) }] as const,
+  );
+  return assess(respond(1, first), new Map(responses), 0);
+}
+
+function commandsOf(first: Fields, others?: Record<number, Fields>): string[] {
+  const [{ remedy = '' } = {}] = judge(assessOf(first, others)).findings;
+  return splitCommands(remedy).flatMap(({ command }) => command ?? []);
+}
+
+const certificates = [{ key: 'ssl.keyStore.location', subject: 'CN=a', expiresAtMs: 1e9 + 1 }];
+
+for (const [code, isPrivate, first, third] of [
+  ['tree-full', false, {}, { tree: { bytes: 99, bytesMax: 100 } }],
+  ['certificate', false, { boards: [board(1, { certificates }), board(2), board(3)] }, {}],
+  [
+    'duplicate-id',
+    false,
+    {},
+    { idConflicts: [{ sid: 2, configured: 'a', from: 'b', isDuplicate: true }] },
+  ],
+  [
+    'settings-differ',
+    false,
+    { settings: { ...SETTINGS, tickTime: '1' } },
+    { settings: { ...SETTINGS, tickTime: '2' } },
+  ],
+  ['settings-differ', true, {}, { settings: { ...SETTINGS, skipACL: 'yes' } }],
+  [
+    'settings-differ',
+    true,
+    { fingerprints: { superUser: 'a' } },
+    { fingerprints: { superUser: 'b' } },
+  ],
+  ['key-differs', true, {}, { otherKeySids: [2] }],
+] as const) {
+  test(`${code} qualifies the verdict, but not the state: ${JSON.stringify(third)}`, () => {
+    const assessment = assessOf(first, { 3: third });
+    const { title, severity, findings } = judge(assessment);
+    assert.deepEqual([assessment.status.state, title, severity], ['well', 'Healthy', 'warning']);
+    assert.deepEqual(
+      findings.map((it) => [it.code, typeof it.remedy]),
+      [[code, 'string']],
+    );
+    assert.deepEqual(judge(assessment, false), judge(isPrivate ? assessOf({}) : assessment));
+  });
+}
+
+test('a standalone server at the address of a member gets the remedy of the installation', () => {
+  const commands = (installation: 'init' | 'ansible' | 'manual') =>
+    commandsOf(
+      { boards: WITHOUT_3, site: { file: '/etc/picket/zoo.cfg', installation } },
+      { 3: { askedSid: 1, leaderSid: 1, boards: [board(1)], settings: { skipACL: 'no' } } },
+    );
+  assert.deepEqual(commands('init'), [
+    'sudo picket leave --local',
+    'sudo picket invite',
+    'sudo picket join --replace HOST/SECRET',
+  ]);
+  assert.deepEqual(commands('ansible'), [
+    'sudo systemctl stop picket && sudo picket set-aside',
+    'ansible-playbook -K -i inventory.ini picket.cluster.site',
+  ]);
+  assert.deepEqual(commands('manual'), ['sudo picket set-aside']);
+});
+
+test('a reported file name stays one argument of one command', () => {
+  const site = { file: '/a b; rm c/zoo.cfg', installation: 'manual' } as const;
+  assert.deepEqual(commandsOf({ boards: WITHOUT_3, site }), ["picket doctor '/a b; rm c/zoo.cfg'"]);
+});
+
+test('lost boards that outnumber a recovered server do not blame it', () => {
+  const foreignServers = [{ sid: 3, ensembleId: NEW_ID, relation: 'successor' }] as const;
+  const lost = { ensembleId: OLD_ID, foreignServers, leaderSid: null };
+  const { findings } = judge(assessOf(lost, { 2: lost }));
+  assert.deepEqual(
+    findings.map(({ text }) => /server (\d)/.exec(text)?.[1]),
+    ['1', '2'],
+  );
+});
+
+test('a recovery is not offered to a new ensemble, also if only the text says so', () => {
+  const boards = [1, 2, 3].map((sid) => board(sid, { role: sid > 1 ? 'offline' : 'looking' }));
+  const offer = (fields: Fields) => commandsOf({ boards, leaderSid: null, ...fields });
+  const waitsFor = 'a new ensemble waits for all its servers';
+  assert.deepEqual(offer({ waitsFor, isFounding: false }), ['sudo picket recover']);
+  assert.deepEqual(offer({ waitsFor: 'reworded', isFounding: true }), []);
+  assert.deepEqual(offer({ waitsFor }), []);
+});
+
+test('only doctor names the servers that are too old to report their access settings', () => {
+  const assessment = assessOf(
+    {},
+    { 2: { settings: { 'server.1': 'a:1:2' } }, 3: { settings: undefined } },
+  );
+  assert.match(findProblems(assessment.reports)[0]?.text ?? '', /servers 2 and 3 .*not compared/);
+  assert.deepEqual(judge(assessment).findings, []);
+});
