@@ -14,6 +14,7 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { formatVoterStatus } from '../../core/boards/self-care-format.ts';
 import { bridgeNotes } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
@@ -64,7 +65,7 @@ function findingLines({ severity, text, remedy }: Finding): string[] {
     splitCommands(part).flatMap(({ prose, command }) =>
       command === undefined
         ? wrapText(`${prose}.`, indent)
-        : [...wrapText(prose, indent), `    ${command}`],
+        : [...wrapText(prose, indent), `    ${withPicketInvocation(command)}`],
     );
   const problem = format(`${SEVERITY_LABELS[severity]}: ${text}`, '');
   return ['', ...problem, ...format(`Remedy: ${remedy}`, GAP)];

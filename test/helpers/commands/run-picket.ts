@@ -33,3 +33,8 @@ export async function picketOutput(args: readonly string[], options?: RunOptions
   assert.equal(code, 0, `picket ${args.join(' ')} exited with ${code}:\n${output}`);
   return output;
 }
+
+/** Messages name the program as it can be run from a clone. */
+export function asInstalled(text: string): string {
+  return text.replace(/node \S*picket\.js/g, 'picket');
+}

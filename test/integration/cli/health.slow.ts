@@ -8,7 +8,7 @@ import type { Finding, Verdict } from '../../../node/admin/health/finding.ts';
 import { connect } from '../../../node/library/index.ts';
 import { withLogin } from '../../helpers/admin/admin-port.ts';
 import { WebUiClient } from '../../helpers/admin/web-ui.ts';
-import { runPicket } from '../../helpers/commands/run-picket.ts';
+import { asInstalled, runPicket } from '../../helpers/commands/run-picket.ts';
 import {
   awaitStatus,
   form,
@@ -53,12 +53,13 @@ async function awaitProblem(board: SetupBoard, code: string, text: RegExp): Prom
   });
   assert.ok(status.startsWith(verdict.title) && verdict.severity !== null, status);
   const { stdout } = await runPicket(['doctor', '--json', board.file]);
-  assert.equal(find(JSON.parse(stdout).findings)?.remedy, find(verdict.findings)?.remedy, stdout);
+  const { findings } = JSON.parse(asInstalled(stdout));
+  assert.equal(find(findings)?.remedy, find(verdict.findings)?.remedy, JSON.stringify(findings));
   return await printedCommands(board, text);
 }
 
 async function printedCommands(board: SetupBoard, text: RegExp): Promise<string[]> {
-  const paragraphs = (await picketStatus(board.clientPort)).stdout.split('\n\n');
+  const paragraphs = asInstalled((await picketStatus(board.clientPort)).stdout).split('\n\n');
   const problem = paragraphs.find((it) => text.test(it.replace(/\s+/g, ' ')));
   return problem?.match(/(?<=^ {4}(sudo )?picket ).*/gm) ?? [];
 }

@@ -66,7 +66,7 @@ interopTest('repairs and voter changes are reported', ['chromium'], async (t) =>
 
   await t.test('damage on another board, which does not repair it', async () => {
     damageJournal(fileOf(kept, 'data'));
-    await user.expectText('picket.repair is off', `article[aria-label="Server ${kept}"]`);
+    await user.expectText('picket.repair is off', '.problems');
     const problem = `server ${kept}: the journal is damaged`;
     assert.match(await picket('status'), new RegExp(`^Degraded.*ing damaged .*Error: ${problem}`));
     assert.match(await mntr(kept), /^zk_data_damaged\t1$/m);

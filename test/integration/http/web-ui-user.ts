@@ -63,7 +63,7 @@ export class BrowserUser {
   }
 
   async fill(label: string | RegExp, text: string): Promise<void> {
-    await this.page.getByRole('dialog').getByLabel(label).last().fill(text);
+    await this.page.locator('dialog, .login').getByLabel(label).last().fill(text);
   }
 
   /** Waits for a text, and asserts that the page does not overflow horizontally. */
@@ -77,7 +77,7 @@ export class BrowserUser {
     await this.page.getByText(text).first().waitFor({ state: 'detached' });
   }
 
-  /** Logs in as ana. The login dialog must already be open. */
+  /** Logs in as ana. The login form must already be open. */
   async logIn(password = ANAS_PASSWORD): Promise<void> {
     await this.fill('User', 'ana');
     await this.fill('Password', password);

@@ -88,7 +88,7 @@ test('a disk from another ensemble is refused, and the server joins after set-as
   assert.deepEqual(status.foreignServers, [{ sid: 3, ensembleId: foreignId }]);
   for (const sid of [1, 3]) {
     const { output } = await picketStatus(own.server(sid).clientPort);
-    assert.match(output, new RegExp(`ensemble,?\\s${foreignId}[^]*picket\\sset-aside`));
+    assert.match(output, new RegExp(`ensemble,?\\s${foreignId}[^]*picket\\S*\\sset-aside`));
   }
   assert.equal(
     (await runPicket(command)).code,

@@ -28,6 +28,7 @@ import {
 } from '../../helpers/servers/reconfigurable.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { asInstalled } from '../../helpers/commands/run-picket.ts';
 
 const WAIT_MS = 30_000;
 const { ok, invalidInvocation, notRecovered } = ExitCode;
@@ -53,7 +54,7 @@ function rewrite(file: string, lines: readonly string[]): void {
 function awaitStatus(ensemble: PicketEnsemble, sid: number, pattern: RegExp) {
   return until(`${pattern} from server ${sid}`, WAIT_MS, async () => {
     const status = await picketStatus(ensemble.server(sid).clientPort);
-    const output = status.output.replace(/\s+/g, ' ');
+    const output = asInstalled(status.output).replace(/\s+/g, ' ');
     return pattern.test(output) && { code: status.code, output };
   });
 }

@@ -4,6 +4,7 @@ import { TOO_MANY_REPAIRS } from '../../../node/log/damaged-files.ts';
 import type { Board, CommandResult } from './board.ts';
 import { completeJoin, JOIN_OBSTACLE } from './setup-commands.ts';
 import { expectSuccess, linesOf, type Members, type Site } from './site.ts';
+import { asInstalled } from '../../helpers/commands/run-picket.ts';
 
 /** A server logs its reason after 3 s. An earlier one may describe an election in progress. */
 const ADVICE_AFTER_MS = 3000;
@@ -177,7 +178,7 @@ async function followAdvice(
 async function checkAdviceAgrees(board: Board, command: string): Promise<void> {
   for (const args of [['status'], ['doctor', board.files.config]]) {
     const { text } = await board.picket(args);
-    if (text.replace(/\s+/g, ' ').includes(command)) continue;
+    if (asInstalled(text).replace(/\s+/g, ' ').includes(command)) continue;
     const problem = `server ${board.sid} recommends ${command}, but picket ${args[0]} does not`;
     throw new Violation('advice', `${problem}: ${text}`);
   }

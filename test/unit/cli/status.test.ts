@@ -14,6 +14,7 @@ import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
 import { assess } from '../../../node/ensemble/ensemble-status.ts';
 import { judge } from '../../../node/ensemble/health/verdict.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
+import { picketInvocation } from '../../../node/management/command/invocation.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -89,7 +90,7 @@ describe('picket status output', () => {
   });
 
   it('states the fault tolerance in the headline only if it is known', () => {
-    const headline = (mayFail: number | null) => render(status({ mayFail }), 1)[0];
+    const headline = (mayFail: number | null) => render(status({ mayFail, hasGroups: true }), 1)[0];
     assert.equal(headline(null), 'Healthy. Leader: server 2.');
     assert.equal(headline(2), 'Healthy. Leader: server 2. Tolerates 2 failures.');
   });
@@ -162,7 +163,7 @@ describe('picket status output', () => {
       '',
       'Error: server 3 (board3.local) is offline.',
       '  Remedy: check its power and network, and run there:',
-      '    sudo picket doctor',
+      `    sudo ${picketInvocation()} doctor`,
       '  if its card is dead, see docs/operate/recovery.md, "Replacing a disk".',
     ]);
     assert.match(
