@@ -227,6 +227,11 @@ export class Settings {
   }
 }
 
+/** The canonical form of a key as a user has written it. */
+export function keyOf(written: string): string {
+  return canonicalKey(normalizePunctuation(written).trim());
+}
+
 /** `description` may end with a remark in parentheses, which is printed after the range. */
 function rangeMessage(description: string, min: number, max: number): string {
   const range = min < -max ? `at most ${max}` : `from ${min} to ${max}`;

@@ -7,6 +7,7 @@ import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { CLUSTER_KEY } from '../../config/secret-file.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { setLines } from '../../management/board/config-editor.ts';
 import type { Values } from '../../management/board/local-board.ts';
 import { findLocalServer } from '../../management/board/local-server.ts';
 import { checkStoredMembers } from '../../management/checks/member-findings.ts';
@@ -14,7 +15,6 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { boardAccessOf } from '../../management/connection/board-access.ts';
 import { resolveTarget } from '../../management/connection/target.ts';
 import { hasResponded, surveyEnsemble } from '../../management/members/survey.ts';
-import { setLines } from './set-lines.ts';
 
 export type Agreement = 'same' | 'differs' | 'unknown';
 

@@ -1,9 +1,8 @@
 /** Decides which keys `picket config` may change, and which of them belong to one board. */
-import { canonicalKey, findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
+import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { Findings, Settings } from '../../config/settings.ts';
-import { normalizePunctuation } from '../../config/text-file.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { adoptSharedKeys } from '../setup/shared-keys.ts';
 
@@ -55,10 +54,6 @@ export const PROCEDURES: readonly Procedure[] = [
 ];
 
 const NO_SETTINGS = new Settings('', '', new Findings());
-
-export function keyOf(written: string): string {
-  return canonicalKey(normalizePunctuation(written).trim());
-}
 
 /** Throws CommandError. A key that Picket does not use can be removed, but not set. */
 export function checkKey(

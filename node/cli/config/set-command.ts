@@ -6,12 +6,13 @@ import { isReconfigurable } from '../../config/config-text.ts';
 import { findKnownKey } from '../../config/keys/known-keys.ts';
 import { isCompared, MEMBER_LINE_KEY, SECRET_FILE_KEY } from '../../config/line-prints.ts';
 import { readConfig } from '../../config/load-config.ts';
+import { keyOf } from '../../config/settings.ts';
 import { decodeText } from '../../config/text-file.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
-import { writeEdit } from '../../management/board/config-editor.ts';
+import { setLines, writeEdit } from '../../management/board/config-editor.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
 import { isRunning } from '../../management/board/services.ts';
 import {
@@ -30,9 +31,8 @@ import type { RestartFlags } from '../restart/restart-options.ts';
 import { type RestartOutcome, safeRestart } from '../restart/safe-restart.ts';
 import { runSetup } from '../setup/setup-run.ts';
 import { comparerOf, describeOthers, surveySettings } from './comparison.ts';
-import { checkKey, isLocal, isSecret, keyOf } from './key-rules.ts';
+import { checkKey, isLocal, isSecret } from './key-rules.ts';
 import { removeUnusedSecrets, storeSecret } from './secret-values.ts';
-import { setLines } from './set-lines.ts';
 import { isPathKey, validate } from './validation.ts';
 
 /** The bridge's first attempt to connect normally ends within this time. */
@@ -86,7 +86,7 @@ export async function changeSettings(
   if (!(await needsRestart(board, text, values))) {
     const bytes = edit();
     const isSame = bytes.equals(fs.readFileSync(board.file));
-    if (!isSame) writeEdit({ file: board.file, text: bytes });
+    if (!isSame) writeEdit({ file: board.file, bytes });
     forgetUndo(board);
     const effect = isRunning(board) ? 'No restart is needed' : 'The server is not running';
     return print(`${isSame ? 'Unchanged' : 'Changed'}: ${keys}. ${effect}.`);

@@ -2,6 +2,7 @@
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import type { ConfigProblem } from '../../config/config-error.ts';
 import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
+import { keyOf } from '../../config/settings.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
 import { checkReconfigAccess } from '../../management/checks/member-findings.ts';
 import {
@@ -12,7 +13,6 @@ import {
 import { checkStores } from '../../management/checks/store-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
-import { keyOf } from './key-rules.ts';
 
 const WHITELIST_KEY = '4lw.commands.whitelist';
 /** A warning about these keys names a risk. About any other, it means that the value is not used. */

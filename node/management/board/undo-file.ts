@@ -20,7 +20,7 @@ export function writeWithUndo(board: LocalBoard, bytes: Buffer): void {
   if (bytes.equals(current)) return;
   const saved = Buffer.concat([headerOf(bytes), readUndo(board) ?? current]);
   replaceFileSync(new OsDisk(), `${file}.undo`, saved, { permissions: 0o600 });
-  writeEdit({ file, text: bytes });
+  writeEdit({ file, bytes });
 }
 
 /** Also true after `undo`, until the server is known to run again. */
@@ -39,7 +39,7 @@ export function describeUnfinished(file: string): string | undefined {
 
 export function undo(board: LocalBoard): void {
   const previous = readUndo(board);
-  if (previous !== undefined) writeEdit({ file: board.file, text: previous });
+  if (previous !== undefined) writeEdit({ file: board.file, bytes: previous });
 }
 
 export function forgetUndo(board: LocalBoard): void {

@@ -182,7 +182,7 @@ function shrink(write: (dir: string) => void): string {
   return dir;
 }
 
-test('zoo.cfg keeps its other lines, line ends and mode, also from UTF-16', () => {
+test('zoo.cfg keeps its other lines, line ends, mode and encoding', () => {
   const lines = [
     ...['# Rack 1', 'clientPort=2181', 'peerType=observer', 'server.1=0.0.0.0:2888:3888:observer'],
     ...['server.2 board2:\\', '  2888:3888', 'server.3=board3:2888:3888', 'group.1=2:3'],
@@ -193,7 +193,7 @@ test('zoo.cfg keeps its other lines, line ends and mode, also from UTF-16', () =
     fs.writeFileSync(path.join(dir, 'zoo.cfg'), text, { encoding: 'utf16le', mode: 0o640 });
   });
   const file = path.join(dir, 'zoo.cfg');
-  const kept = fs.readFileSync(file, 'utf8').split('\r\n').slice(1);
+  const kept = fs.readFileSync(file, 'utf16le').split('\r\n').slice(1);
   assert.deepEqual(
     kept.filter((line) => !/^(# Before|# Added|$)/.test(line)),
     [
