@@ -4,6 +4,7 @@ import { isIPv4 } from 'node:net';
 import { APACHE_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import { isHost, parseServerLine } from '../core/zab/membership/server-line.ts';
+import { hasTrait } from './keys/key-traits.ts';
 import { votersMaxOf } from './keys/self-care-keys.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
 import type { Settings } from './settings.ts';
@@ -20,10 +21,8 @@ export interface ParsedMembership extends Membership {
   readonly source: Settings;
 }
 
-const MEMBER_KEY = /^(server|group|weight)\.(.*)$/;
-
 export function isMembershipKey(key: string): boolean {
-  return MEMBER_KEY.test(key);
+  return hasTrait(key, 'member');
 }
 
 /** `configVersion` is 0 unless `settings` comes from a dynamic configuration file. */
@@ -230,8 +229,8 @@ function checkSize(
 /** Yields the `kind.N` entries with a valid N, and records a problem for the others. */
 function* numberedEntries(settings: Settings, kind: string): Generator<[string, number, string]> {
   for (const [key, { value }] of settings.entries()) {
-    const [, keyKind, text = ''] = MEMBER_KEY.exec(key) ?? [];
-    if (keyKind !== kind) continue;
+    if (!key.startsWith(`${kind}.`)) continue;
+    const text = key.slice(kind.length + 1);
     const isGroup = kind === 'group';
     const number = parseSid(text, isGroup ? Number.MAX_SAFE_INTEGER : APACHE_SID_MAX);
     const range = isGroup ? 'a whole number' : SID_RANGE;

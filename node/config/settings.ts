@@ -4,12 +4,11 @@
  */
 
 import { type ConfigProblem, type FindingCode, formatProblem } from './config-error.ts';
+import { hasTrait } from './keys/key-traits.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
 import { detectNearMiss, detectWindowsPath, placeholderHint } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
 import { normalizePunctuation } from './text-file.ts';
-
-const SECRETS = /^DigestAuthenticationProvider\.superDigest$|[pP]assword$/;
 
 /** The problems and warnings of one load, across all of its files. */
 export class Findings {
@@ -178,7 +177,7 @@ export class Settings {
   explain(key: string): string | undefined {
     const entry = this.#entries.get(key);
     this.#explainedKeys.add(key);
-    return entry === undefined || SECRETS.test(key) ? undefined : detectNearMiss(entry);
+    return entry === undefined || hasTrait(key, 'secret') ? undefined : detectNearMiss(entry);
   }
 
   /** Warns about a near miss in an otherwise valid value. */
@@ -189,7 +188,7 @@ export class Settings {
 
   /** Records an invalid or missing key. A near miss in its line replaces `message`. */
   problem(key: string, message: string): void {
-    const value = SECRETS.test(key) ? undefined : this.text(key);
+    const value = hasTrait(key, 'secret') ? undefined : this.text(key);
     const reason = this.explain(key) ?? `${message}${placeholderHint(value ?? '')}`;
     this.#invalidKeys.add(key);
     this.#findings.add('problem', { ...this.#finding(key, reason), value });

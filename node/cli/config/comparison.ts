@@ -2,7 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { NOT_SET, SET, sharedSettings } from '../../config/config-text.ts';
-import { isCompared, linePrints } from '../../config/line-prints.ts';
+import { isCompared } from '../../config/keys/key-traits.ts';
+import { linePrints } from '../../config/line-prints.ts';
 import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { CLUSTER_KEY } from '../../config/secret-file.ts';

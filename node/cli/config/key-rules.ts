@@ -1,4 +1,6 @@
 /** Decides which keys `picket config` may change, and which of them belong to one board. */
+
+import { hasTrait } from '../../config/keys/key-traits.ts';
 import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
@@ -79,7 +81,7 @@ export function checkKey(
     const command = heading === 'Changing the members' ? 'use picket join, leave or members; ' : '';
     throw new CommandError(`${key} needs a procedure: ${command}see docs/${page}, "${heading}"`);
   }
-  if (isRemoval || !/password$/i.test(key)) return;
+  if (isRemoval || !hasTrait(key, 'secret')) return;
   const remedy = key.startsWith('SASL')
     ? 'use picket user add, and name that user in superUser'
     : `give ${key}Path=- instead, and type the password`;
@@ -96,7 +98,7 @@ export function isLocal(key: string, value: string | null): boolean {
 export function isSecret(key: string, value: string): boolean {
   const isUnused =
     findKnownKey(key)?.status !== 'supported' && !/^(-?\d{1,6}|true|false)$/.test(value);
-  return isUnused || /password$|superDigest$/i.test(key) || /:\/\/.*[@?]|:\S*@/.test(value);
+  return isUnused || hasTrait(key, 'secret') || /:\/\/.*[@?]|:\S*@/.test(value);
 }
 
 /** An unknown key that resembles no other may be a password on a line of its own. */

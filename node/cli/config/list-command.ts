@@ -1,7 +1,7 @@
 /** `picket config list`: prints this board's settings without secrets, and who differs. */
 import path from 'node:path';
 import process from 'node:process';
-import { isCompared, SECRET_FILE_KEY } from '../../config/line-prints.ts';
+import { hasTrait, isCompared } from '../../config/keys/key-traits.ts';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { printable } from '../../core/printable.ts';
 import { attempt } from '../../formats/optional-files.ts';
@@ -11,9 +11,6 @@ import { runTool } from '../../management/command/tool-errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { describeOthers, type RunningServer, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret, showKey } from './key-rules.ts';
-
-/** Servers on one machine each need their own. */
-const PER_SERVER_KEY = /(port|jaasFile|Store\.location)$/i;
 
 export interface ListOptions {
   readonly config: string;
@@ -34,7 +31,7 @@ export function runList(options: ListOptions): Promise<number> {
     const keys = [...new Set([...own, ...servers.flatMap((it) => it.keys)])];
     const rows = keys.flatMap((key) => {
       const value = read.settings.text(key) ?? null;
-      const isBoardLocal = isLocal(key, value) || (sharesHost && PER_SERVER_KEY.test(key));
+      const isBoardLocal = isLocal(key, value) || (sharesHost && hasTrait(key, 'perServer'));
       const asked = servers.filter((it) => isCompared(key) && (it.sid === sid || !isBoardLocal));
       const sidsWith = (result: ReturnType<RunningServer['compare']>): number[] =>
         asked.filter((it) => it.compare(key) === result).map((it) => it.sid);
@@ -59,7 +56,7 @@ export function runList(options: ListOptions): Promise<number> {
     const pasted = shared.flatMap(({ key, value, isHidden }) => {
       const isAccepted = attempt(() => checkKey(key, value === null, read) ?? true);
       if (unfinished || isManaged || isHidden || !isAccepted) return [];
-      return [[key, value !== null && SECRET_FILE_KEY.test(key) ? '-' : value] as const];
+      return [[key, value !== null && hasTrait(key, 'secretFile') ? '-' : value] as const];
     });
     const notes = describeOthers(
       servers.filter((it) => it.sid !== sid),

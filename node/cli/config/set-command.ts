@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { isReconfigurable } from '../../config/config-text.ts';
+import { hasTrait, isCompared } from '../../config/keys/key-traits.ts';
 import { findKnownKey } from '../../config/keys/known-keys.ts';
-import { isCompared, MEMBER_LINE_KEY, SECRET_FILE_KEY } from '../../config/line-prints.ts';
 import { readConfig } from '../../config/load-config.ts';
 import { keyOf } from '../../config/settings.ts';
 import { decodeText } from '../../config/text-file.ts';
@@ -33,7 +33,7 @@ import { runSetup } from '../setup/setup-run.ts';
 import { comparerOf, describeOthers, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret } from './key-rules.ts';
 import { removeUnusedSecrets, storeSecret } from './secret-values.ts';
-import { isPathKey, validate } from './validation.ts';
+import { validate } from './validation.ts';
 
 /** The bridge's first attempt to connect normally ends within this time. */
 const BRIDGE_WAIT_MS = 5000;
@@ -45,7 +45,9 @@ export function runChange(
 ): Promise<number> {
   return runSetup('config', options.config, async (board) => {
     const given = parseValues(board, action, words);
-    const asked = Object.keys(given).filter((it) => SECRET_FILE_KEY.test(it) && given[it] === '-');
+    const asked = Object.keys(given).filter(
+      (it) => hasTrait(it, 'secretFile') && given[it] === '-',
+    );
     if (asked.length > 1)
       throw new CommandError(
         `only one of ${asked.join(' and ')} can be -; give a file for the others`,
@@ -57,7 +59,7 @@ export function runChange(
       await changeSettings(board, values, options);
     } finally {
       for (const key of Object.keys(given))
-        if (SECRET_FILE_KEY.test(key)) removeUnusedSecrets(board, key);
+        if (hasTrait(key, 'secretFile')) removeUnusedSecrets(board, key);
     }
     if (Object.keys(given).some((key) => key.startsWith('picket.mqtt.'))) await checkBridge(board);
     await reportOthers(board, given);
@@ -131,7 +133,8 @@ function parseValues(board: LocalBoard, action: 'set' | 'unset', words: readonly
     if (value !== null && /\p{Cc}/u.test(value))
       throw new CommandError(`${key}: the value has a line break or a control character`);
     // The server has another working directory.
-    if (value !== null && isPathKey(key) && /^[\w.]/.test(value)) value = path.resolve(value);
+    if (value !== null && hasTrait(key, 'file') && /^[\w.]/.test(value))
+      value = path.resolve(value);
     if (values.has(key) && values.get(key) !== value)
       throw new CommandError(`${key} is given twice; give one value`);
     values.set(key, value);
@@ -156,7 +159,7 @@ async function needsRestart(board: LocalBoard, text: string, values: Values): Pr
   return keys.some((key) => {
     if (findKnownKey(key)?.status !== 'supported') return false;
     // With reconfiguration, the server and the host agent reload domains and relays.
-    if (MEMBER_LINE_KEY.test(key) && isReconfigurable(before.config)) return false;
+    if (hasTrait(key, 'reloaded') && isReconfigurable(before.config)) return false;
     if (compare(key) !== 'unknown') return compare(key) === 'differs';
     return before.settings.text(key) !== after.settings.text(key) || isOlderThanFile(board);
   });
@@ -185,7 +188,9 @@ async function reportOthers(board: LocalBoard, given: Values): Promise<void> {
   const keys = shared.map(([key]) => key);
   const pasted = shared.filter(([key, value]) => value === null || !isSecret(key, value));
   const lines = describeOthers(others, keys, Object.fromEntries(pasted), 'whole');
-  const files = pasted.flatMap(([key, it]) => (isPathKey(key) && it?.startsWith('/') ? it : []));
+  const files = pasted.flatMap(([key, it]) =>
+    hasTrait(key, 'file') && it?.startsWith('/') ? it : [],
+  );
   if (lines.length > 0 && files.length > 0) lines.push(`They also need ${files.join(' and ')}.`);
   if (lines.length > 0 && pasted.length < shared.length)
     lines.push('Add the values that are not shown, because they may contain a secret.');

@@ -1,6 +1,7 @@
 /** Checks a new zoo.cfg before it is written, as `picket check` and `picket doctor` would after. */
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import type { ConfigProblem } from '../../config/config-error.ts';
+import { hasTrait } from '../../config/keys/key-traits.ts';
 import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
 import { keyOf } from '../../config/settings.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
@@ -15,9 +16,6 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
 
 const WHITELIST_KEY = '4lw.commands.whitelist';
-/** A warning about these keys names a risk. About any other, it means that the value is not used. */
-const RISKY_KEY =
-  /^(skipACL|picket\.(journal\.packing|supervisor\.port|voters|domain\..*|mqtt\.(url|passwordFile)))$/;
 const PRIVATE_TMP = /^(\/var)?\/tmp\//;
 const FATAL_CODE = /^(store-unusable|port-in-use|port-denied|address-unavailable)$/;
 
@@ -38,23 +36,19 @@ export async function validate(board: LocalBoard, text: string, values: Values):
   const isFatal = ({ key, message, id }: ConfigProblem): boolean => {
     if (id !== undefined) return FATAL_CODE.test(id.code);
     if (typeof values[keyOf(key)] !== 'string') return false;
-    return !RISKY_KEY.test(key) || /has no effect|treated as false/.test(message);
+    return !hasTrait(key, 'risky') || /has no effect|treated as false/.test(message);
   };
   const errors = [...after.findings.problems, ...warnings.filter(isFatal)].map(describe);
   for (const it of accessFindings({ ...board.server, config: after.config }))
     if (it.severity === 'error') errors.push(`${it.text}; ${it.remedy}`);
   const hasOwnTmp = board.server.unit !== undefined && !PRIVATE_TMP.test(board.file);
   for (const [key, value] of !hasOwnTmp ? [] : Object.entries(values)) {
-    if (isPathKey(key) && PRIVATE_TMP.test(value ?? ''))
+    if (hasTrait(key, 'file') && PRIVATE_TMP.test(value ?? ''))
       errors.push(`${key}: the service cannot see ${value}; move the file beside ${board.file}`);
   }
   if (errors.length === 0) return warnings.map(describe);
   const heading = `nothing was changed, because ${board.file} would not work:`;
   throw CommandError.multiline([heading, ...errors.map((it) => `  ${it}`)].join('\n'));
-}
-
-export function isPathKey(key: string): boolean {
-  return /(File|Store\.location|\.passwordPath)$/.test(key);
 }
 
 async function checkFile(read: ConfigReadResult): Promise<void> {

@@ -11,6 +11,7 @@ import type { Finding } from '../../admin/health/finding.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { WHOLE_FILE_KEY } from '../../config/config-error.ts';
 import { configText } from '../../config/config-text.ts';
+import { anyOf, hasTrait } from '../../config/keys/key-traits.ts';
 import { canonicalKey, findKnownKey } from '../../config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
@@ -35,15 +36,6 @@ import { packTar } from './tar.ts';
 
 const HIDDEN = '(hidden)';
 
-/** The keys whose values are shown, if they are a number or one of `PLAIN_WORDS`. */
-const SHOWN_KEY = anyOf(`tickTime (init|sync|globalOutstanding)Limit (min|max)SessionTimeout
-  cnxTimeout peerType (client|secureClient|admin.server|metricsProvider.https?)Port leaderServes
-  max(Client)?Cnxns (reconfig|standalone|extendedTypes|localSessions(Upgrading)?)Enabled sslQuorum
-  (client.)?portUnification quorum.auth.[a-zA-Z]+Sasl quorumListenOnAllIPs jute.maxbuffer skipACL
-  forceSync admin.enableServer readonlymode.enabled ssl.(quorum.)?(clientAuth|hostnameVerification)
-  picket.(journal|tree|watches|heartbeat|leader|clients|flash|fault).[a-zA-Z.]+
-  picket.(cluster.tls|page|trial|host.port|isos.port)
-  picket.mqtt.(values|homeAssistant|catchUp|fastFailover)`);
 const PLAIN_WORDS = anyOf(`[0-9]{1,12} true false yes no off accept prefer require local read write
   none want need observe observer participant degrade halt`);
 /** Other metrics are omitted, because their names may contain the name of a top-level znode. */
@@ -142,9 +134,9 @@ function showKey(written: string): string {
 function describeConfig({ config, settings }: ConfigReadResult): string {
   const lines = Array.from(settings.entries(), ([key, { value }]) => {
     if (findKnownKey(key) === undefined) return `# ${showKey(key)}`;
-    return `${showKey(key)}=${SHOWN_KEY.test(key) && PLAIN_WORDS.test(value) ? value : HIDDEN}`;
+    return `${showKey(key)}=${hasTrait(key, 'shown') && PLAIN_WORDS.test(value) ? value : HIDDEN}`;
   });
-  const settingLines = lines.filter((line) => !/^(server|group|weight)\./.test(line));
+  const settingLines = lines.filter((line) => !hasTrait(line, 'member'));
   return [...settingLines, '# The current members:', configText(config)].join('\n');
 }
 
@@ -216,9 +208,4 @@ function describeSystem(config: PeerConfig | undefined): string {
   return Object.entries(facts)
     .map((fact) => fact.join('\t'))
     .join('\n');
-}
-
-/** `patterns` are separated by whitespace, and a dot in them stands for itself. */
-function anyOf(patterns: string): RegExp {
-  return new RegExp(`^(${patterns.replaceAll('.', '\\.').split(/\s+/).join('|')})$`);
 }

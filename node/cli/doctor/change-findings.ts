@@ -2,11 +2,11 @@
 import path from 'node:path';
 import { type Findings, finding } from '../../admin/health/finding.ts';
 import { sharedSettings } from '../../config/config-text.ts';
+import { hasTrait } from '../../config/keys/key-traits.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import { type Survey, viewOf } from '../../management/members/survey.ts';
-import { MEMBER_KEY } from './agreement-findings.ts';
 
 const RESTART = 'run sudo picket restart';
 
@@ -17,7 +17,7 @@ export function* changeFindings({ config }: LocalServer, { own }: Survey): Findi
   const hasMembersInFile = viewOf(own)?.reconfigured === undefined;
   // An older server reports fewer settings.
   const keys = Object.keys({ ...running, ...written }).filter((key) =>
-    MEMBER_KEY.test(key) ? hasMembersInFile : running?.[key] !== undefined,
+    hasTrait(key, 'member') ? hasMembersInFile : running?.[key] !== undefined,
   );
   const changed = keys.filter((key) => running !== undefined && running[key] !== written[key]);
   if (changed.length > 0) {

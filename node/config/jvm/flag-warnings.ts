@@ -8,6 +8,7 @@ import {
   formatProblem,
   WHOLE_FILE_KEY,
 } from '../config-error.ts';
+import { hasTrait } from '../keys/key-traits.ts';
 import { canonicalKey, findKnownKey } from '../keys/known-keys.ts';
 import { JAAS_FILE_KEY, jaasPath } from '../keys/sasl-keys.ts';
 import { Findings, Settings } from '../settings.ts';
@@ -28,7 +29,6 @@ const FILE_ONLY_KEYS = `tickTime dataDir dataLogDir clientPort.* secureClientPor
   peerType minSessionTimeout maxSessionTimeout maxClientCnxns electionAlg quorumListenOnAllIPs
   standaloneEnabled reconfigEnabled localSessions.* dynamicConfigFile sslQuorum portUnification`;
 const FILE_ONLY = new RegExp(`^(${FILE_ONLY_KEYS.replace(/\s+/g, '|')})$`);
-const SECRET_KEY = /password$|super/i;
 /** Excludes what a script computes, and a second flag that a missing space has joined to it. */
 const PRINTABLE_VALUE = /^[\w.,:/@*+[\]-]{1,200}$/;
 const LOGIN_SWITCHES = ['enforce.auth.enabled', 'sessionRequireClientSASLAuth'];
@@ -64,7 +64,8 @@ function listMissingKeys(settings: Settings, { flags }: Installation): ConfigPro
     if (key === undefined || findKnownKey(key)?.status !== 'supported' || key === 'forceSync')
       continue;
     const value = key === JAAS_FILE_KEY ? (jaasPath(flag.value) ?? '') : flag.value;
-    const isPrintable = PRINTABLE_VALUE.test(value) && !SECRET_KEY.test(key);
+    const isPrintable =
+      PRINTABLE_VALUE.test(value) && !hasTrait(key, 'secret') && !hasTrait(key, 'superUser');
     const setting = isPrintable ? `${key}=${value}` : `${key}, with the value of this flag,`;
     const own = settings.text(key);
     const warn = (message: string) => warning(flag, key, message, { code: 'jvm-flag' });
