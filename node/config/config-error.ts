@@ -28,6 +28,8 @@ export interface ConfigProblem {
   /** The allowed values, or the remedy. */
   readonly message: string;
   readonly id?: FindingCode | undefined;
+  /** See `Settings.warnIgnored`. */
+  readonly isIgnored?: true;
 }
 
 export class ConfigError extends Error {

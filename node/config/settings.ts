@@ -154,7 +154,7 @@ export class Settings {
     if (text === undefined) return fallback;
     if (text === 'true' || (text === 'yes' && fallback)) return true;
     if (text !== 'false' && text !== 'no') {
-      this.warn(key, 'is treated as false, as in ZooKeeper: only the value true enables it');
+      this.warnIgnored(key, 'is treated as false, as in ZooKeeper: only the value true enables it');
     }
     return false;
   }
@@ -168,7 +168,7 @@ export class Settings {
     const text = this.text(key);
     if (text === undefined || text === word) return text === word;
     if (!ignoredValues.includes(text)) {
-      this.warn(key, `${text} has no effect: only ${word} is recognized, so ${result}`);
+      this.warnIgnored(key, `${text} has no effect: only ${word} is recognized, so ${result}`);
     }
     return false;
   }
@@ -212,6 +212,11 @@ export class Settings {
 
   warn(key: string, message: string, id?: FindingCode): void {
     this.#findings.add('warning', { ...this.#finding(key, message), id });
+  }
+
+  /** Warns that the value is not used, so that `picket config` refuses it even for a risky key. */
+  warnIgnored(key: string, message: string): void {
+    this.#findings.add('warning', { ...this.#finding(key, message), isIgnored: true });
   }
 
   #finding(key: string, message: string): ConfigProblem {

@@ -33,10 +33,10 @@ export async function validate(board: LocalBoard, text: string, values: Values):
       return keyOf(it.key) in values;
     return keyOf(it.key) in values || !known.has(describe(it));
   });
-  const isFatal = ({ key, message, id }: ConfigProblem): boolean => {
+  const isFatal = ({ key, id, isIgnored }: ConfigProblem): boolean => {
     if (id !== undefined) return FATAL_CODE.test(id.code);
     if (typeof values[keyOf(key)] !== 'string') return false;
-    return !hasTrait(key, 'risky') || /has no effect|treated as false/.test(message);
+    return !hasTrait(key, 'risky') || isIgnored === true;
   };
   const errors = [...after.findings.problems, ...warnings.filter(isFatal)].map(describe);
   for (const it of accessFindings({ ...board.server, config: after.config }))

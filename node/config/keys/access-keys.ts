@@ -26,7 +26,7 @@ function readSkipAcl(settings: Settings): boolean {
   const skipAcl = settings.isExactly(key, 'yes', ['no'], 'ACLs are checked');
   // ZooKeeper ignores `zookeeper.skipACL` in zoo.cfg, because it adds that prefix itself.
   if (skipAcl && settings.get(key)?.key !== key) {
-    settings.warn(
+    settings.warnIgnored(
       key,
       `has no effect under this name, as in ZooKeeper: ACLs are checked; write ${key}`,
     );

@@ -37,7 +37,7 @@ export function readMqtt(settings: Settings): MqttConfig | undefined {
     for (const name of BRIDGE_KEYS) {
       const key = `picket.mqtt.${name}`;
       if (settings.get(key) !== undefined)
-        settings.warn(key, 'has no effect without picket.mqtt.url');
+        settings.warnIgnored(key, 'has no effect without picket.mqtt.url');
     }
     return undefined;
   }
@@ -118,7 +118,7 @@ function readHomeAssistant(settings: Settings): Pick<MqttConfig, 'homeAssistantP
   const key = 'picket.mqtt.homeAssistantPrefix';
   if (!settings.boolean('picket.mqtt.homeAssistant', false)) {
     if (settings.get(key) !== undefined)
-      settings.warn(key, 'has no effect without picket.mqtt.homeAssistant=true');
+      settings.warnIgnored(key, 'has no effect without picket.mqtt.homeAssistant=true');
     return {};
   }
   const prefix = settings.text(key) ?? 'homeassistant';

@@ -71,7 +71,7 @@ test('a value that the server would reject or ignore is refused', async () => {
     return validate(planned, `${setLines(fs.readFileSync(board.file), values)}`, values);
   };
   const lines = `tickTime=soon jute.maxbuffer=4M audit.enable=on skipACL=true
-    picket.mqtt.catchUp=true
+    picket.mqtt.catchUp=true picket.mqtt.passwordFile=${board.file}
     sessionRequireClientSASLAuth=true secureClientPort=2281 4lw.commands.whitelist=stats`;
   for (const line of lines.split(/\s+/))
     await assert.rejects(check(line), /nothing was changed/, line);
