@@ -244,7 +244,7 @@ function rangeMessage(description: string, min: number, max: number): string {
   return `must be ${noun} ${min < -max ? `up to ${max}` : range}${remark}`;
 }
 
-function parseInteger(text: string): number {
+export function parseInteger(text: string): number {
   const plain = normalizePunctuation(text);
   return /^([+-]?\d+|0[xX][0-9a-fA-F]+)$/.test(plain) ? Number(plain) : Number.NaN;
 }

@@ -75,7 +75,7 @@ export async function changeSettings(
   const edit = (): Buffer => setLines(fs.readFileSync(board.file), values);
   const planned = edit();
   const { text } = decodeText(planned);
-  const warnings = await validate(board, text, values).catch(async (error: unknown) => {
+  const warnings = await validate(board, text, values, force).catch(async (error: unknown) => {
     if (readUndo(board) === undefined || isRunning(board)) throw error;
     print('Undoing the change of an interrupted picket config, and starting the server again.');
     undo(board);

@@ -14,13 +14,19 @@ import {
 import { checkStores } from '../../management/checks/store-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
+import { findMistakenUnits } from './units.ts';
 
 const WHITELIST_KEY = '4lw.commands.whitelist';
 const PRIVATE_TMP = /^(\/var)?\/tmp\//;
 const FATAL_CODE = /^(store-unusable|port-in-use|port-denied|address-unavailable)$/;
 
 /** Returns the warnings that the change adds. Throws CommandError if it would not work. */
-export async function validate(board: LocalBoard, text: string, values: Values): Promise<string[]> {
+export async function validate(
+  board: LocalBoard,
+  text: string,
+  values: Values,
+  acceptsAnyUnit = false,
+): Promise<string[]> {
   const [before, after] = [board.read(), readConfig(text, { file: board.file })];
   for (const read of [before, after]) await checkFile(read);
   await probePorts(after, false);
@@ -46,7 +52,9 @@ export async function validate(board: LocalBoard, text: string, values: Values):
     if (hasTrait(key, 'file') && PRIVATE_TMP.test(value ?? ''))
       errors.push(`${key}: the service cannot see ${value}; move the file beside ${board.file}`);
   }
-  if (errors.length === 0) return warnings.map(describe);
+  const mistakes = findMistakenUnits(before.settings, after.settings);
+  if (!acceptsAnyUnit) errors.push(...mistakes.map((it) => `${it}, or add --force`));
+  if (errors.length === 0) return [...warnings.map(describe), ...mistakes];
   const heading = `nothing was changed, because ${board.file} would not work:`;
   throw CommandError.multiline([heading, ...errors.map((it) => `  ${it}`)].join('\n'));
 }

@@ -86,6 +86,15 @@ test('a value that the server would reject or ignore is refused', async () => {
   await assert.rejects(check(login, { ...board.server, user }), /user nobody cannot/);
 });
 
+test('a new value in the wrong unit needs --force', async () => {
+  const board = await SetupBoard.create();
+  const line = 'config set tickTime=5 maxSessionTimeout=60 cnxTimeout=0x5 syncLimit=10000';
+  const units = /tickTime: .*milliseconds.*maxSession.*cnxTimeout.*syncLimit: .*ticks.*--force/s;
+  await board.refuses(line, ExitCode.invalidInvocation, units);
+  await board.succeeds(`${line} --force`, /Changed/);
+  await board.succeeds('config set tickTime=5 cnxTimeout=100 picket.leader.stallLimitMs=0');
+});
+
 test('what a server does not report is never taken for agreement', () => {
   const { config } = read('tickTime=1000', 'maxCnxns=5', 'superUser=1234', 'picket.page=read');
   const other = read('maxCnxns=6', 'superUser=5678', 'picket.page=read').config;

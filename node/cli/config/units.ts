@@ -1,0 +1,34 @@
+/** Recognizes numbers that a server accepts, but that were meant in another unit. */
+import { parseInteger, type Settings } from '../../config/settings.ts';
+
+const milliseconds = (min: number) => ({ unit: 'milliseconds', min, max: Infinity });
+
+/** Only keys whose own range lets the mistake through. 0 and -1 have special meanings. */
+const WORKING_RANGES = {
+  tickTime: milliseconds(20),
+  maxSessionTimeout: milliseconds(400),
+  cnxTimeout: milliseconds(100),
+  'fastleader.maxNotificationInterval': milliseconds(100),
+  'nio.sessionlessCnxnTimeout': milliseconds(100),
+  'ssl.handshakeDetectionTimeoutMillis': milliseconds(100),
+  'admin.idleTimeout': milliseconds(100),
+  'znode.container.maxNeverUsedIntervalMs': milliseconds(100),
+  throttled_op_wait_time: milliseconds(20),
+  'picket.heartbeat.intervalMs': milliseconds(10),
+  'picket.heartbeat.limitMs': milliseconds(100),
+  'picket.leader.stallLimitMs': milliseconds(100),
+  'picket.clients.electionPatienceMs': milliseconds(100),
+  largeRequestMaxBytes: { unit: 'bytes', min: 1024, max: Infinity },
+  syncLimit: { unit: 'ticks', min: 1, max: 999 },
+};
+
+/** One line for each such value that is new in `after`. */
+export function findMistakenUnits(before: Settings, after: Settings): string[] {
+  return Object.entries(WORKING_RANGES).flatMap(([key, { unit, min, max }]) => {
+    const value = parseInteger(after.text(key) ?? '');
+    const isOutside = value > max || (value > 0 && value < min);
+    if (!isOutside || before.text(key) === after.text(key)) return [];
+    const bound = value > max ? `at most ${max}` : `at least ${min}`;
+    return `${key}: the value means ${value} ${unit}; use ${bound}`;
+  });
+}
