@@ -1,23 +1,20 @@
 /** Compares this board's zoo.cfg with what the running servers have read. */
-import { isDeepStrictEqual } from 'node:util';
-import type { BrdsResponse } from '../../admin/words/boards.ts';
-import { NOT_SET, SET, sharedSettings } from '../../config/config-text.ts';
-import { isCompared } from '../../config/keys/key-traits.ts';
-import { linePrints } from '../../config/line-prints.ts';
-import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
-import type { PeerConfig } from '../../config/peer-config.ts';
-import { CLUSTER_KEY } from '../../config/secret-file.ts';
+
+import type { ConfigReadResult } from '../../config/load-config.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { setLines } from '../../management/board/config-editor.ts';
 import type { Values } from '../../management/board/local-board.ts';
 import { findLocalServer } from '../../management/board/local-server.ts';
+import {
+  type Agreement,
+  comparerOf,
+  findPendingChange,
+  type PendingChange,
+} from '../../management/board/running-settings.ts';
 import { checkStoredMembers } from '../../management/checks/member-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { boardAccessOf } from '../../management/connection/board-access.ts';
 import { resolveTarget } from '../../management/connection/target.ts';
 import { hasResponded, surveyEnsemble } from '../../management/members/survey.ts';
-
-export type Agreement = 'same' | 'differs' | 'unknown';
 
 export interface RunningServer {
   readonly sid: number;
@@ -27,6 +24,8 @@ export interface RunningServer {
   /** Why a comparison can have the result `unknown`. */
   readonly obstacle: string;
   readonly compare: (key: string) => Agreement;
+  /** Only for this board's server. */
+  readonly pending?: PendingChange | undefined;
 }
 
 /** All members, including this board's server. */
@@ -47,37 +46,9 @@ export async function surveySettings(read: ConfigReadResult): Promise<RunningSer
       obstacle = 'that needs sudo, and the same random cluster key';
     else if (hasResponded(contact)) obstacle = 'its version reports only some settings';
     const keys = Object.keys(view?.lines ?? {});
-    return { sid, host, keys, obstacle, compare: comparerOf(read.config, view) };
+    const pending = sid === config.sid ? findPendingChange(config, view) : undefined;
+    return { sid, host, keys, obstacle, pending, compare: comparerOf(read.config, view) };
   });
-}
-
-export function comparerOf(
-  config: PeerConfig,
-  view: Pick<BrdsResponse, 'lines' | 'settings'> | undefined,
-): (key: string) => Agreement {
-  const theirs = view?.lines;
-  const ours = linePrints(config);
-  const sharesKey = (ours[CLUSTER_KEY.key] ?? SET) === (theirs?.[CLUSTER_KEY.key] ?? SET);
-  const effective = sharedSettings(config);
-  return (key) => {
-    if (theirs !== undefined && isCompared(key)) {
-      const [own, other] = [ours[key], theirs[key]];
-      if (other === undefined)
-        return own === undefined || hasDefaultValue(config, key) ? 'same' : 'differs';
-      if (own === undefined) return 'differs';
-      if (sharesKey && own !== other) return 'differs';
-      if (sharesKey && own !== SET) return 'same';
-    }
-    const [own, other] = [effective[key], view?.settings?.[key]];
-    if (other === undefined) {
-      // A server reports the bridge's settings only if it has a bridge.
-      const lacksBridge =
-        view?.settings?.['picket.mqtt.url'] === NOT_SET && config.mqtt !== undefined;
-      return lacksBridge && key.startsWith('picket.mqtt.') ? 'differs' : 'unknown';
-    }
-    if (own !== other) return 'differs';
-    return own === SET ? 'unknown' : 'same';
-  };
 }
 
 /**
@@ -115,12 +86,4 @@ export function describeOthers(
   return [...groups].flatMap(([commands, names]) =>
     commands === '' ? names : [...names, heading, ...commands.split('\n')],
   );
-}
-
-function hasDefaultValue(config: PeerConfig, key: string): boolean {
-  const bytes = Buffer.from(config.fileText?.reveal() ?? '');
-  const [withKey, without] = [bytes, setLines(bytes, { [key]: null })].map(
-    (it) => readConfig(it.toString(), { file: config.file }).config,
-  );
-  return isDeepStrictEqual(withKey, without);
 }

@@ -50,7 +50,7 @@ export function runList(options: ListOptions): Promise<number> {
     const lines = rows.flatMap(({ key, value, isHidden }) =>
       isHidden ? `${key}=(hidden)` : value === null ? [] : `${key}=${value}`,
     );
-    const pending = rows.filter((it) => it.differsOn.includes(sid)).map(({ key }) => key);
+    const pending = servers.find((it) => it.sid === sid)?.pending;
     const shared = rows.filter((it) => !it.isLocal && isCompared(it.key));
     const isManaged = read.config.installation === 'ansible';
     const pasted = shared.flatMap(({ key, value, isHidden }) => {
@@ -64,8 +64,8 @@ export function runList(options: ListOptions): Promise<number> {
       Object.fromEntries(pasted),
       'differing',
     );
-    if (pending.length > 0)
-      notes.unshift(`Not in effect until you run sudo picket restart: ${pending.join(', ')}.`);
+    if (pending !== undefined)
+      notes.unshift(`Not in effect until you run ${pending.command}: ${pending.keys.join(', ')}.`);
     if (notes.length > 0) lines.push('', ...notes);
     process.stdout.write(`${lines.map(printable).join('\n')}\n`);
     return ExitCode.ok;

@@ -14,6 +14,7 @@ import { statOf } from '../../formats/optional-files.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
 import { setLines, writeEdit } from '../../management/board/config-editor.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
+import { comparerOf } from '../../management/board/running-settings.ts';
 import { isRunning } from '../../management/board/services.ts';
 import {
   forgetUndo,
@@ -30,7 +31,7 @@ import { readPassword } from '../common/password-input.ts';
 import type { RestartFlags } from '../restart/restart-options.ts';
 import { type RestartOutcome, safeRestart } from '../restart/safe-restart.ts';
 import { runSetup } from '../setup/setup-run.ts';
-import { comparerOf, describeOthers, surveySettings } from './comparison.ts';
+import { describeOthers, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret } from './key-rules.ts';
 import { removeUnusedSecrets, storeSecret } from './secret-values.ts';
 import { validate } from './validation.ts';
