@@ -15,6 +15,7 @@ export const VOTERS_FILE_NAME = 'voters';
 export const LINEAGE_FILE_NAME = 'lineage';
 export const HISTORY_FILE_NAME = 'fault-history';
 export const LAST_BACKUP_FILE_NAME = 'last-backup';
+export const SERVED_CONFIG_FILE_NAME = 'served-config';
 export const POWER_FILE_NAME = 'picket-power.json';
 /** The host agent listens here for commands. */
 export const POWER_SOCKET = 'picket-power.sock';

@@ -29,6 +29,7 @@ import { markFullDisk, refuseFullDisk } from './free-space.ts';
 import { mayWriteHistory, openHistory, writeFinalHistory } from './history-wiring.ts';
 import { type PreviousRun, readPreviousRun } from './previous-run.ts';
 import { monitorRenames } from './renamed-boards.ts';
+import { recordServedConfig } from './served-config.ts';
 import { createParts, type ServerContext, type ServerParts } from './server-parts.ts';
 import {
   exitOnUncaughtError,
@@ -199,7 +200,13 @@ function startMonitors(
     detailed.jvm_pause_time_ms.record(pauseMs);
     longest.pause.record(pauseMs);
   }, systemClock);
-  const stops = [stopPauseMonitor, flash.start(), sampler.start(), monitorRenames(runtime, log)];
+  const stops = [
+    stopPauseMonitor,
+    flash.start(),
+    sampler.start(),
+    monitorRenames(runtime, log),
+    recordServedConfig(runtime),
+  ];
   return () => {
     for (const stop of stops) stop();
   };

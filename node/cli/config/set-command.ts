@@ -18,6 +18,7 @@ import { comparerOf } from '../../management/board/running-settings.ts';
 import { isRunning } from '../../management/board/services.ts';
 import {
   forgetUndo,
+  forgetUndoIfServed,
   isUnfinished,
   readUndo,
   undo,
@@ -75,9 +76,12 @@ export async function changeSettings(
 ): Promise<void> {
   const edit = (): Buffer => setLines(fs.readFileSync(board.file), values);
   const planned = edit();
+  forgetUndoIfServed(board);
+  // The refusal of another command says nothing about the interrupted change.
+  const isRepeat = readUndo(board) !== undefined && planned.equals(fs.readFileSync(board.file));
   const { text } = decodeText(planned);
   const warnings = await validate(board, text, values, force).catch(async (error: unknown) => {
-    if (readUndo(board) === undefined || isRunning(board)) throw error;
+    if (!isRepeat || isRunning(board)) throw error;
     print('Undoing the change of an interrupted picket config, and starting the server again.');
     undo(board);
     await safeRestart(board, { force, waitMs: wait });
@@ -94,7 +98,6 @@ export async function changeSettings(
     const effect = isRunning(board) ? 'No restart is needed' : 'The server is not running';
     return print(`${isSame ? 'Unchanged' : 'Changed'}: ${keys}. ${effect}.`);
   }
-  const wasUnfinished = readUndo(board) !== undefined;
   let outcome: RestartOutcome;
   try {
     outcome = await safeRestart(board, {
@@ -105,7 +108,7 @@ export async function changeSettings(
       undo: () => undo(board),
     });
   } catch (error) {
-    if (wasUnfinished && readUndo(board) !== undefined && isOlderThanFile(board)) {
+    if (isRepeat && readUndo(board) !== undefined && isOlderThanFile(board)) {
       undo(board);
       warn('the change of an interrupted picket config was undone');
     }
