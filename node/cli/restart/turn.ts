@@ -5,12 +5,17 @@
  * A lock ends with its session, but a stop that was ordered under it may still be under way, and
  * the server then looks healthy. A persistent marker covers that time: the next holder waits until
  * such a stop must be over.
+ *
+ * If the leader refuses these znodes, a lease replaces both. The holder of either kind looks for
+ * the other kind after taking its own, so at most one proceeds.
  */
 import os from 'node:os';
 import { type Client, isError, type Lock } from '../../library/index.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { toFailure } from '../../management/connection/failure.ts';
 import type { EnsembleAccess } from '../../management/members/ensemble-access.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CALL, ignoreFailure, VersionLease } from './version-lease.ts';
 
 export const TURN_PATH = '/zookeeper/picket-restart';
 export const MARKER_PATH = '/zookeeper/picket-stopping';
@@ -18,7 +23,7 @@ export const MARKER_PATH = '/zookeeper/picket-stopping';
 export const ORDER_TIMEOUT_MS = 5000;
 /** Also covers TimeoutStopSec of picket.service, and the time until the leader notices. */
 const MARKER_TIMEOUT_MS = ORDER_TIMEOUT_MS + 40_000;
-const CALL = { timeoutMs: 5000 };
+const REFUSALS = ['SystemError', 'QuotaExceeded', 'EphemeralOnLocalSession'] as const;
 const NAME_LENGTH_MAX = 100;
 
 export class Turn {
@@ -26,6 +31,8 @@ export class Turn {
   private readonly name: string;
   private session: { client: Client; end: () => Promise<void> } | undefined;
   private lock: Lock | undefined;
+  private lease: VersionLease | undefined;
+  private needsLease = false;
   private hasMarker = false;
   private seenMarker: { czxid: number; atMs: number } | undefined;
 
@@ -34,43 +41,54 @@ export class Turn {
     this.name = `server ${sid} (${os.hostname()})`;
   }
 
-  /** Says who has the turn; undefined if it is free. */
+  /** Says who else has the turn; undefined if nobody does. */
   async findHolder(): Promise<string | undefined> {
     const client = await this.connect();
     const [holder] = await client.contenders(TURN_PATH, { ...CALL, sync: true });
     const stat = holder && (await client.stat(holder.path, CALL));
-    if (holder && stat) {
+    if (holder && stat && holder.path !== this.lock?.path) {
       const session = stat.ephemeralOwner ?? 'none';
       const name = holder.id.slice(0, NAME_LENGTH_MAX) || 'another client';
       return `${name} has the turn (session ${session}, znode ${holder.path})`;
     }
+    if (await this.lease?.isHeldByOther()) return 'another board has the turn';
     return await this.inspectMarker(client);
   }
 
   /** False if another command was faster. */
   async take(): Promise<boolean> {
     const client = await this.connect();
+    const options = { ...CALL, id: this.name, ifAvailable: true };
     try {
-      this.lock = await client.lock(TURN_PATH, { ...CALL, id: this.name, ifAvailable: true });
+      if (!this.needsLease) this.lock = await client.lock(TURN_PATH, options);
     } catch (error) {
       if (isError(error, 'NotAvailable')) return false;
-      throw error;
+      this.switchToLease(error);
     }
-    return (await this.inspectMarker(client)) === undefined;
+    if (this.needsLease && !(await this.lease?.take())) return false;
+    return (await this.findHolder()) === undefined;
   }
 
   /** Records that the server is about to stop. Rejects if the turn was lost. */
   async mark(): Promise<void> {
-    if (this.lock === undefined || this.session === undefined) return;
-    const { client } = this.session;
-    const change = client.transaction().guard(this.lock);
-    if (await client.stat(MARKER_PATH, CALL)) change.delete(MARKER_PATH);
+    const { lock, lease, session } = this;
+    if (session === undefined || (lock === undefined && !lease?.isTaken)) return;
+    const change = session.client.transaction();
+    if (lock !== undefined) change.guard(lock);
+    if (await session.client.stat(MARKER_PATH, CALL)) change.delete(MARKER_PATH);
     this.hasMarker = true;
-    await change.create(MARKER_PATH, this.name).commit(CALL);
+    if (lock === undefined) return await lease?.renew(change);
+    try {
+      await change.create(MARKER_PATH, this.name).commit(CALL);
+    } catch (error) {
+      this.switchToLease(error);
+      throw new CommandError('the turn was lost', ExitCode.unreachable);
+    }
   }
 
   /** Call once the old process is gone: from then on, the leader knows the server's true state. */
   async unmark(): Promise<void> {
+    if (this.lease?.isTaken) this.hasMarker = false;
     if (!this.hasMarker || this.lock === undefined) return;
     const change = this.session?.client.transaction().guard(this.lock).delete(MARKER_PATH);
     await change?.commit(CALL).then(() => {
@@ -80,12 +98,20 @@ export class Turn {
 
   async release(): Promise<void> {
     await this.lock?.release().catch(ignoreFailure);
+    await this.lease?.release();
     this.lock = undefined;
     this.hasMarker = false;
   }
 
   async close(): Promise<void> {
+    if (this.hasMarker) this.lease?.letExpire();
+    else await this.lease?.release();
     await this.session?.end();
+  }
+
+  private switchToLease(error: unknown): void {
+    if (!isError(error, ...REFUSALS)) throw error;
+    this.needsLease = true;
   }
 
   /** Describes a stop that may still be under way. */
@@ -111,6 +137,7 @@ export class Turn {
               finish();
               return closed;
             };
+            this.lease = new VersionLease(client, MARKER_TIMEOUT_MS);
             resolve({ client, end });
           });
         })
@@ -123,10 +150,6 @@ export class Turn {
 /** Whether trying again may help. Throws if `error` is a bug. */
 export function isTransient(error: unknown): boolean {
   const { exitCode } = toFailure(error);
-  const isLost = isError(error, 'LockLost');
-  return isLost || exitCode === ExitCode.unreachable || exitCode === ExitCode.outcomeUnknown;
-}
-
-function ignoreFailure(error: unknown): void {
-  if (!isError(error)) throw error;
+  if (isError(error, 'LockLost', 'BadVersion', 'ThrottledOp')) return true;
+  return exitCode === ExitCode.unreachable || exitCode === ExitCode.outcomeUnknown;
 }

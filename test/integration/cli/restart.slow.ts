@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, test } from 'node:test';
 import { MARKER_PATH, TURN_PATH } from '../../../node/cli/restart/turn.ts';
+import { VersionLease } from '../../../node/cli/restart/version-lease.ts';
 import { type Client, connect } from '../../../node/library/index.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
@@ -10,7 +11,7 @@ import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { type SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, until } from '../../helpers/system/processes.ts';
 
-const boards = await threeBoards('maxSessionTimeout=6000');
+const boards = await threeBoards('maxSessionTimeout=6000', 'picket.tree.bytesMax=1048576');
 const [a, b, c] = boards;
 const systems = new Map(boards.map((it) => [it, new FakeSystemd(it.file)]));
 const systemOf = (board: SetupBoard): FakeSystemd => systems.get(board) ?? assert.fail();
@@ -96,6 +97,34 @@ test('a stop that outlives its command keeps the other boards waiting', async ()
   await until('the start', 20_000, () => ![undefined, old[0]].includes(systemOf(a).pid));
   await a.succeeds('restart', /is serving/);
   assert.equal(await client.stat(MARKER_PATH, { sync: true }), null);
+});
+
+test('with a full tree, a board gets the turn, and keeps it once there is space', async () => {
+  for (const path of ['/a', '/b']) await client.create(path, Buffer.alloc(900_000));
+  const release = systemOf(a).holdStops();
+  const raising = a.start('config set picket.tree.bytesMax=8000000');
+  const refuses = () => b.refuses('restart --wait 1s', ExitCode.boardNeeded, /board has the turn/);
+  try {
+    await raising.waitFor(/Restarting/);
+    await refuses();
+    await client.delete('/a');
+    await refuses();
+  } finally {
+    release();
+  }
+  assertExit(await raising.awaitExit(60_000), 0, /is serving/);
+});
+
+test('a lease has one holder, who cannot renew it after it has expired', async (t) => {
+  const rivals = [1, 2].map(() => new VersionLease(client, Infinity));
+  const impatient = new VersionLease(client, -1);
+  t.after(() => Promise.all([...rivals, impatient].map((it) => it.release())));
+  await Promise.all(rivals.map((it) => it.take()));
+  const [holder, second] = rivals.filter(({ isTaken }) => isTaken);
+  assert.ok(holder && !second);
+  await holder.renew();
+  assert.ok(await impatient.take());
+  await assert.rejects(holder.renew(), { code: 'BadVersion' });
 });
 
 test('a needed voter waits for a dead one, and stopped servers need no quorum', async () => {
