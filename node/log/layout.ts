@@ -21,6 +21,8 @@ export const POWER_FILE_NAME = 'picket-power.json';
 export const POWER_SOCKET = 'picket-power.sock';
 /** The server listens here for the host agent. */
 export const SERVER_SOCKET = 'picket-peer.sock';
+/** A server that has reached a connection limit serves its own board's commands here. */
+export const RESERVE_SOCKET = 'picket-reserve.sock';
 export const LOCK_NAME = 'picket.lock';
 export const KERNEL_LOCK_NAME = 'picket.flock';
 /** Staging directory of an import. The first server to start removes it. */

@@ -2,14 +2,16 @@
  * The Unix socket in the data directory through which the host agent reaches its server. The agent
  * uses it to check liveness, to learn the incarnation ids that dying gasps carry, and to report
  * sensor readings that the server cannot take itself. The server also works without an agent or
- * this socket.
+ * this socket. A second socket beside it has client connections that are reserved for commands.
  */
 import fs from 'node:fs';
 import net from 'node:net';
+import path from 'node:path';
 import process from 'node:process';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
-import { SERVER_SOCKET } from '../log/layout.ts';
+import { attempt } from '../formats/optional-files.ts';
+import { RESERVE_SOCKET, SERVER_SOCKET } from '../log/layout.ts';
 import {
   type BoardInfoMessage,
   decodeHostAgentMessage,
@@ -37,7 +39,7 @@ const CONNECTIONS_MAX = 4;
 export class HostAgentSocket {
   private readonly options: HostAgentSocketOptions;
   private readonly links = new Set<LocalLink>();
-  private server: net.Server | null = null;
+  private readonly servers = new Map<string, net.Server>();
   private lastSent = '';
 
   constructor(options: HostAgentSocketOptions) {
@@ -46,23 +48,16 @@ export class HostAgentSocket {
 
   /** Also resolves if the socket cannot be created, as on some network file systems. */
   async start(): Promise<void> {
-    const { directory, log } = this.options;
-    const server = net.createServer((socket) => this.accept(socket));
-    server.maxConnections = CONNECTIONS_MAX;
-    const address = localAddress(directory, SERVER_SOCKET);
-    try {
-      // Remove a socket left by a killed server. We hold the lock, so no other server is using it.
-      fs.rmSync(address, { force: true });
-      await new Promise<void>((resolve, reject) => {
-        server.once('error', reject);
-        server.listen(address, resolve);
-      });
-      fs.chmodSync(address, 0o600);
-      this.server = server;
-    } catch (error) {
-      server.close();
-      log.info(`cannot open the socket for the host agent: ${errorMessage(error)}`);
-    }
+    attempt(() => fs.rmSync(path.join(this.options.directory, RESERVE_SOCKET), { force: true }));
+    await this.listen(SERVER_SOCKET, (socket) => this.accept(socket));
+  }
+
+  /**
+   * Call once a connection limit is reached, so that `picket config` can still raise it. Until
+   * then, commands use the client port, and thus notice a change that breaks it.
+   */
+  openReserve(accept: (socket: net.Socket) => void): void {
+    if (!this.servers.has(RESERVE_SOCKET)) void this.listen(RESERVE_SOCKET, accept);
   }
 
   /** Call when the state may have changed. */
@@ -76,8 +71,28 @@ export class HostAgentSocket {
   }
 
   close(): void {
-    this.server?.close();
+    for (const server of this.servers.values()) server.close();
     for (const link of this.links) link.close();
+  }
+
+  private async listen(name: string, accept: (socket: net.Socket) => void): Promise<void> {
+    const { directory, log } = this.options;
+    const server = net.createServer(accept);
+    this.servers.set(name, server);
+    server.maxConnections = CONNECTIONS_MAX;
+    try {
+      const address = localAddress(directory, name);
+      // Remove a socket left by a killed server. We hold the lock, so no other server is using it.
+      fs.rmSync(address, { force: true });
+      await new Promise<void>((resolve, reject) => {
+        server.once('error', reject);
+        server.listen(address, resolve);
+      });
+      fs.chmodSync(address, 0o600);
+    } catch (error) {
+      server.close();
+      log.info(`cannot open the socket ${name}: ${errorMessage(error)}`);
+    }
   }
 
   private stateMessage(): ServerMessage {

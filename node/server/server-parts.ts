@@ -170,6 +170,10 @@ export async function createParts(
       for (const part of [backups, users]) void part.handle(fields, link);
     },
   });
+  const { clientPort } = runtime;
+  clientPort.onLimit = () => {
+    if (!shutdown.isRequested) agentSocket.openReserve((it) => clientPort.acceptReserved(it));
+  };
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
   const wordServer = { view, control, whitelist, faultHistory: () => history.text };

@@ -20,6 +20,7 @@ import { exposureLines, listExposures } from '../checks/exposures.ts';
 import { CommandError } from '../command/command-error.ts';
 import { poll } from '../command/poll.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
+import { withReserve } from '../connection/reserve.ts';
 import { resolveCommandTarget } from '../connection/target.ts';
 import { EnsembleAccess } from './ensemble-access.ts';
 
@@ -32,7 +33,9 @@ export async function accessEnsemble(
   const options = { server: servers && connectString(config, servers) };
   const context = { opensSession: true, isManaging: true, board: boardAccessOf(config) };
   const target = await resolveCommandTarget(command, options, context);
-  return new EnsembleAccess(command, { ...target, isFixed: true });
+  const own = target.hosts[servers?.findIndex(({ sid }) => sid === config.sid) ?? 0];
+  const reserved = withReserve(target, config.dataDir, own);
+  return new EnsembleAccess(command, { ...reserved, isFixed: true });
 }
 
 /** Undefined if this board's server does not respond. */
@@ -41,7 +44,8 @@ export async function queryOwnServer({
   command,
 }: LocalBoard): Promise<BrdsResponse | undefined> {
   const context = { opensSession: false, board: boardAccessOf(config) };
-  const [endpoint] = (await resolveCommandTarget(command, {}, context)).hosts;
+  const target = await resolveCommandTarget(command, {}, context);
+  const [endpoint] = withReserve(target, config.dataDir, target.hosts[0]).hosts;
   const response = endpoint && (await queryServer(endpoint));
   const isOwn = response?.kind === 'boards' && response.boards.askedSid === config.sid;
   return isOwn ? response.boards : undefined;

@@ -85,6 +85,8 @@ export class ClientPort {
   readonly stats = new PortStats();
   readonly listener: Listener;
   readonly secureListener: Listener | undefined;
+  /** Called for each connection that a limit refuses. */
+  onLimit: (() => void) | undefined;
   private readonly options: ClientPortOptions;
   private readonly timers: Timers;
   private readonly logLimiter: LogLimiter;
@@ -176,6 +178,13 @@ export class ClientPort {
     return connectInProcess(options, (socket) => this.accept(socket, 'inProcess'));
   }
 
+  /** Serves `socket` like a connection from loopback, but regardless of the connection limits. */
+  acceptReserved(socket: Socket): void {
+    socket.on('error', () => undefined);
+    if (this.isClosed) socket.destroy();
+    else this.addConnection('reserved', { socket, remote: formatJavaAddress('127.0.0.1', 0) });
+  }
+
   private newListener(setting: Exclude<Origin, 'inProcess'>, at: Endpoint): Listener {
     const { network = systemNetwork, backlog = -1, log } = this.options;
     const onConnection = (socket: Socket): void => this.accept(socket, setting);
@@ -204,6 +213,7 @@ export class ClientPort {
     const refusal = this.refusalReason(address);
     if (refusal !== null) {
       this.stats.refused += 1;
+      this.onLimit?.();
       const log = countRefusal(this.options.log, {
         cause: 'clientLimit',
         address,

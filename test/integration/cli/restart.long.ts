@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
 import { after, describe, test } from 'node:test';
+import { TURN_PATH } from '../../../node/cli/restart/turn.ts';
+import { type Client, connect, isError } from '../../../node/library/index.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
-import { awaitStatus, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { awaitStatus, form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, until } from '../../helpers/system/processes.ts';
 
 const release = RELEASES.find(({ version }) => version === '0.4.0') ?? assert.fail();
@@ -71,6 +73,54 @@ describe('picket restart', { concurrency: true }, () => {
     await board.succeeds('restart', /is serving/);
   });
 });
+
+describe('a limit that has been reached is raised in turns', () => {
+  const last = RELEASES.at(-1) ?? assert.fail();
+  const skip = releaseSkipReason(last) ?? false;
+  test(`the size of the tree, starting with ${last.version}`, { skip }, async (t) => {
+    const boards = await threeBoards('picket.tree.bytesMax=1048576');
+    configure(boards);
+    const program = [process.execPath, buildReleased(last).main];
+    for (const board of boards) board.start('server', { program }, false);
+    await awaitStatus(boards[0], /^Healthy/);
+    const client = await connect(boards.map((it) => `127.0.0.1:${it.clientPort}`).join());
+    t.after(() => client.close());
+    for (const path of ['/a', '/b']) await client.create(path, Buffer.alloc(900_000));
+    await runInTurns(boards, 'restart --force');
+    await assert.rejects(client.lock(TURN_PATH), (error) => isError(error, 'SystemError'));
+    await runInTurns(boards, 'config set picket.tree.bytesMax=8000000');
+    await client.create('/c', '');
+  });
+
+  for (const key of ['maxCnxns', 'maxClientCnxns'])
+    test(key, async (t) => {
+      const boards = await threeBoards();
+      if (key === 'maxCnxns') await form(...boards);
+      else configure(boards);
+      for (const board of boards) board.set(`${key}=2`);
+      await Promise.all(boards.map((it) => it.restart()));
+      const clients: Client[] = [];
+      t.after(() => Promise.all(clients.map((it) => it.close())));
+      for (const { clientPort } of [...boards, ...boards])
+        clients.push(await connect(`127.0.0.1:${clientPort}`, { learnServers: false }));
+      await runInTurns(boards, `config set ${key}=50`);
+    });
+});
+
+/** Starts each stopped server, and checks that no other one is down at that time. */
+async function runInTurns(boards: readonly SetupBoard[], line: string): Promise<void> {
+  let downCount = 0;
+  const run = async (board: SetupBoard): Promise<void> => {
+    const program = board.start(`${line} --wait 60s`, {}, false);
+    await program.waitFor(/Start the server in/, 90_000);
+    assert.equal(++downCount, 1);
+    await board.startServer().waitFor(/picket is up/);
+    downCount -= 1;
+    assertExit(await program.awaitExit(90_000), 0, /is serving/);
+    assert.doesNotMatch(program.output, /cannot take the turn.*anyway/);
+  };
+  await Promise.all(boards.map(run));
+}
 
 /** Without a super user. A fourth board is an observer. */
 function configure(boards: readonly SetupBoard[]): void {
