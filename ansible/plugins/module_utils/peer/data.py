@@ -17,7 +17,7 @@ DIRECTORY_MODE = 0o750
 NAMES = ('initialize', 'journal', 'ensemble', 'superseded', 'voters', 'diverged*', 'snapshots',
          'picket.recovery', 'picket.unfinished', 'myid', 'picket.lock', 'picket.flock',
          'picket-peer.sock', 'picket-power.sock', 'picket-power.json', 'fault-history',
-         'last-backup', 'lineage')
+         'last-backup', 'lineage', 'served-config', 'picket-reserve.sock')
 
 
 @dataclass(frozen=True)
