@@ -10,6 +10,7 @@ import { CA_FILE_KEY } from '../../config/keys/mqtt-tls-keys.ts';
 import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
 import { isMembershipKey } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { playbookCommand } from '../../config/remedies.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
@@ -58,6 +59,32 @@ export const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 export const LEAVE_REMEDY =
   'run picket leave, with --local for a cloned disk or an ensemble that is gone';
 
+const ADD_BOARD = [
+  'To add a board, list it in the inventory with a new picket_id, and run:',
+  `  ${playbookCommand('reconfigure')}`,
+  "To replace a member's disk or board, keep its picket_id, and run:",
+  `  ${playbookCommand('site')}`,
+];
+/** By command, what does its job on the playbooks' boards. They leave users to `picket user`. */
+const PLAYBOOK_REMEDIES: Readonly<Record<string, readonly string[]>> = {
+  init: ADD_BOARD,
+  invite: ADD_BOARD,
+  join: ADD_BOARD,
+  leave: [
+    'To remove it, add picket_role=gone to its line in the inventory, and run:',
+    `  ${playbookCommand('reconfigure')}`,
+    'To delete Picket and its data from this board alone, run with its name in the inventory:',
+    `  ${playbookCommand('reset')} --limit NAME`,
+  ],
+  config: [
+    'In the inventory, change picket_settings, such as {"maxClientCnxns": 200}, or the key\'s own',
+    'variable, such as picket_page or picket_voters (see docs/reference/ansible.md), and run:',
+    `  ${playbookCommand('site')}`,
+    "To unset a key outside the playbooks' block, delete its line on each board, and run there:",
+    '  sudo picket restart',
+  ],
+};
+
 export class LocalBoard {
   readonly command: string;
   readonly file: string;
@@ -73,10 +100,11 @@ export class LocalBoard {
     if (editsConfig && fs.existsSync(file) && !isWritable(this))
       throw new CommandError(`cannot change ${this.file}; run this command with sudo`);
     const read = this.read();
-    if (editsConfig && read.config.installation === 'ansible') {
-      const remedy = 'edit the inventory, and run the playbook reconfigure';
-      throw new CommandError(`the Ansible playbooks manage this board; ${remedy}`);
-    }
+    const remedies = PLAYBOOK_REMEDIES[command];
+    if (editsConfig && read.config.installation === 'ansible' && remedies !== undefined)
+      throw CommandError.multiline(
+        ['the Ansible playbooks manage this board.', ...remedies].join('\n'),
+      );
     if (read.config.dataDir === '') throw new ConfigError(read.findings.problems);
     if (editsConfig && read.config.dynamicConfigFile !== undefined)
       throw new CommandError(

@@ -62,3 +62,20 @@ test('users come and go without a restart, for clients and the web UI', async ()
   await logIn('ana', 'another');
   assert.ok(!board.server?.output.includes(password));
 });
+
+test('the playbooks leave users to the board, and other commands name their playbook', async () => {
+  const board = await SetupBoard.create();
+  fs.appendFileSync(board.file, '# BEGIN picket.cluster\n# END picket.cluster\n');
+  await board.succeeds('user add bob');
+  // The playbooks keep only the lines outside their block.
+  assert.match(board.read(), /# END picket\.cluster\n.*^picket\.sasl\.jaasFile=/ms);
+  for (const [line, remedy] of [
+    ['config set maxCnxns=5', /picket_settings.*picket\.cluster\.site$/ms],
+    ['invite', /new picket_id.*\n.*picket\.cluster\.reconfigure$/m],
+    ['leave', /picket_role=gone.*\n.*picket\.cluster\.reconfigure$/m],
+  ] as const) {
+    const { code, output } = await board.run(line);
+    assert.equal(code, ExitCode.invalidInvocation);
+    assert.match(output, remedy);
+  }
+});
