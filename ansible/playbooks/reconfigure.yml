@@ -37,3 +37,8 @@
       ansible.builtin.import_role:
         name: picket.cluster.peer
         tasks_from: finish
+
+    - name: Schedule backups
+      ansible.builtin.import_role:
+        name: picket.cluster.peer
+        tasks_from: backup_timer

@@ -27,6 +27,8 @@ export class Site {
   takenDown: Board[] = [];
   /** If set, `withClient` and the load connect to the TLS port. */
   clientTls: ZooKeeperClientOptions['tls'];
+  /** If set, `withClient` logs in. */
+  clientLogin: ZooKeeperClientOptions['sasl'];
   private readonly inventory: string;
 
   private constructor(rig: Rig) {
@@ -147,6 +149,7 @@ export class Site {
     const client = new ZooKeeperClient({
       connectString: this.clientAddress(board),
       tls: this.clientTls,
+      sasl: this.clientLogin,
     });
     try {
       await client.connect();

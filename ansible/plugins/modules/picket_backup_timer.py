@@ -28,6 +28,10 @@ options:
     description: Accept a directory on the data's own file system.
     type: bool
     default: false
+  use_default:
+    description: Without a directory, give a board without settings the backups of C(picket init).
+    type: bool
+    default: false
 '''
 
 EXAMPLES = r'''
@@ -54,19 +58,23 @@ OPTIONS = {
     'keep': {'type': 'str', 'default': '14'},
     'schedule': {'type': 'str', 'default': ''},
     'same_disk': {'type': 'bool', 'default': False},
+    'use_default': {'type': 'bool', 'default': False},
 }
 
 
 def main() -> None:
     module = AnsibleModule(argument_spec=OPTIONS, supports_check_mode=True)
-    carry_out(module, lambda changes: set_up(changes, backup_timer.Wanted(**module.params)))
+    wanted = backup_timer.Wanted(*(module.params[name] for name in backup_timer.Wanted._fields))
+    carry_out(module, lambda changes: set_up(changes, wanted, module.params['use_default']))
 
 
-def set_up(changes: Changes, wanted: backup_timer.Wanted) -> None:
+def set_up(changes: Changes, wanted: backup_timer.Wanted, use_default: bool) -> None:
     if wanted.directory:
         backup_timer.set_up(changes, wanted)
     else:
         backup_timer.take_back(changes, Board().data.data_dir)
+        if use_default:
+            backup_timer.set_up_default(changes)
 
 
 if __name__ == '__main__':

@@ -37,7 +37,23 @@ def settings_for(cluster: Cluster, board: Board, members: dict, mqtt: dict, doma
 
 def first_settings(cluster: Cluster) -> dict:
     """A new card gets what all members have outside their block, such as what was taken over."""
-    return cluster.shared('own_settings') if cluster.witnesses else FIRST_SETTINGS
+    if not cluster.witnesses:
+        return FIRST_SETTINGS
+    own = [each.found['own_settings'] for each in cluster.witnesses]
+    # The members may have the same secret under different file names.
+    files = {key: path for board in cluster.in_turn(cluster.witnesses)
+             for key, path in board.found['shared_files'].items()
+             if all(key in each for each in own) and board.found['own_settings'][key] == path}
+    return {**cluster.shared('own_settings'), **files}
+
+
+def file_sources(cluster: Cluster, board: Board, block: dict) -> dict:
+    """By path, the member from which a new board gets a file: the leader, if it has the file."""
+    if board in cluster.veterans or board in cluster.serving:
+        return {}
+    planned = {**outside_block(cluster, board), **block}
+    return {path: each.name for each in cluster.in_turn(cluster.witnesses)
+            for key, path in each.found['shared_files'].items() if planned.get(key) == path}
 
 
 def names_for(cluster: Cluster, reader: Board, members: dict, domain: str) -> list:

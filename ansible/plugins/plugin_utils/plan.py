@@ -91,7 +91,17 @@ def plan_of(cluster: Cluster, wish: Wish) -> dict:
         reconfig_settings.add_to(plan, cluster, wanted, restarts_for_members)
         care.add_to(plan, wish.protection.stage)
         brokers.add_to(plan, cluster, wish.has_broker_failover)
+        _add_shared_files(plan, cluster)
     return plan
+
+
+def _add_shared_files(plan: dict, cluster: Cluster) -> None:
+    for part in plan['boards'].values():
+        board = cluster.by_sid[part['sid']]
+        sources = board_plan.file_sources(cluster, board, dict(part['settings']))
+        part['shared_files'] = list(sources)
+        plan['key_sources'] += [{'mark': path, 'board': name, 'file': path}
+                                for path, name in sources.items()]
 
 
 def _unprotected_plan(cluster: Cluster, wish: Wish) -> dict:
@@ -128,6 +138,7 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
             for board in cluster.seen
         },
         'addresses': addresses,
+        'has_init_backups': any(each.found['has_init_backups'] for each in cluster.witnesses),
         'pages': page_urls(cluster),
         'servers': _servers(cluster, members),
         'observers': sorted(set(members) & set(cluster.by_sid) - voters_of(members)),

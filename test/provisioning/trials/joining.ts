@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, describe, it, type TestContext } from 'node:test';
+import { rootCertificates } from 'node:tls';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { until } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
@@ -11,6 +12,9 @@ import { Site, WAIT_MS } from '../site.ts';
 import { awaitOutput, timed, withInvitation } from '../user-steps.ts';
 
 const WRITE_INTERVAL_MS = 100;
+const PASSWORD = 'correct-horse';
+const READ_SECRETS =
+  'cat /etc/picket/{cluster-key,super-login,jaas.conf,mqtt-password,mqtt-ca.pem}';
 
 const site = await Site.start({ boards: 5 });
 const { rig } = site;
@@ -111,7 +115,10 @@ describe('five boards under load', () => {
   });
 
   it('can be adopted by the playbooks, with the same secrets and data', async () => {
-    const readSecrets = () => site.runOnAll('cat /etc/picket/{cluster-key,super-login}', members);
+    await addUser('early', members);
+    await requireLoginsAndBroker(members);
+    site.clientLogin = { user: 'early', password: PASSWORD };
+    const readSecrets = () => site.runOnAll(READ_SECRETS, members);
     const secrets = await readSecrets();
     site.writeInventory(members.map(({ number }) => number));
     await site.play('site');
@@ -120,9 +127,64 @@ describe('five boards under load', () => {
     writer.assertAllApplied(await site.tree(members));
     const leader = await site.leader(members);
     await awaitOutput(leader, 'picket status', /^Healthy.*automatic, up to 5/s);
-    await assert.rejects(leader.sh('picket leave'), /the Ansible playbooks manage this board/);
+  });
+
+  it('then give a new card the users, the secrets and the backups', async () => {
+    await addUser('late', members);
+    site.clientLogin = { user: 'late', password: PASSWORD };
+    const [kept = first, replaced = second] = members;
+    await replaced.reflash();
+    const { output } = await site.play('site', '--diff', '-v');
+    assert.ok(!output.includes(PASSWORD) && !output.includes(btoa(`${PASSWORD}\n`)));
+    assert.deepEqual(site.takenDown, []);
+    await assertEquipped(replaced, kept);
+    writer.assertAllApplied(await site.tree(members));
+  });
+
+  it('then exchange a board as invite and leave advise', async () => {
+    const [leaving = first, kept = second] = members;
+    const added = rig.boards.find((board) => !members.includes(board)) ?? assert.fail();
+    await assert.rejects(kept.sh('picket invite'), /new picket_id.*\n.*cluster\.reconfigure/);
+    const advice = await leaving.sh('picket leave').catch(String);
+    const [, role = '', playbook = ''] = /add (\S+) .*\n.*cluster\.(\w+)/.exec(advice) ?? [];
+    site.writeInventory([1, 2, 3, 4, 5], { [leaving.number]: role });
+    await site.play(playbook);
+    await assertEquipped(added, kept);
+    assert.equal(await leaving.sh('ls /etc/picket'), 'zoo.cfg.retired\n');
+    writer.assertAllApplied(await site.tree(rig.boards.filter((board) => board !== leaving)));
   });
 });
+
+async function addUser(name: string, boards: readonly Board[]): Promise<void> {
+  await site.runOnAll(`echo ${PASSWORD} | picket user add ${name} --password-file -`, boards);
+}
+
+/** Writes what the options of `init` do, for the next restart. The broker need not run. */
+async function requireLoginsAndBroker(boards: readonly Board[]): Promise<void> {
+  const lines = [
+    'enforce.auth.enabled=true',
+    'enforce.auth.schemes=sasl',
+    'picket.mqtt.url=mqtts://localhost',
+    'picket.mqtt.username=picket',
+    'picket.mqtt.passwordFile=/etc/picket/mqtt-password',
+    'picket.mqtt.caFile=/etc/picket/mqtt-ca.pem',
+  ];
+  await site.runOnAll(
+    `cd /etc/picket; umask 027
+    echo ${PASSWORD} >mqtt-password; echo '${rootCertificates[0]}' >mqtt-ca.pem
+    chgrp picket mqtt-*; echo '${lines.join('\n')}' >>zoo.cfg`,
+    boards,
+  );
+}
+
+async function assertEquipped(board: Board, member: Board): Promise<void> {
+  const script = `${READ_SECRETS}; cd /etc/picket; cat backup.env
+    stat -c '%n %U:%G %a' jaas.conf mqtt-* super-login /var/backups/picket
+    grep -E '^(enforce|picket.mqtt)' zoo.cfg | sort
+    systemctl is-enabled picket-backup.timer; systemctl is-active picket-backup.timer`;
+  assert.equal(await board.sh(script), await member.sh(script));
+  await board.sh('ls /var/backups/picket/*.backup');
+}
 
 /** Passes the join command to `work`, and resolves to the inviter's output. */
 function whileInviting(

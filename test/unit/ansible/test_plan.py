@@ -26,6 +26,7 @@ def fresh(sid):
         'key_version': 1, 'second_key_mark': None, 'certificates': {}, 'authorities': [],
         'in_force': None, 'has_super_login': False, 'preferred_addresses': {},
         'is_repairing': False, 'data_problem': '', 'would_return': True,
+        'shared_files': {}, 'has_init_backups': False,
     }
 
 
@@ -80,6 +81,27 @@ class Plans(unittest.TestCase):
         self.assertEqual(new['first_settings'], [['tickTime', '900']])
         self.assertEqual([key['board'] for key in plan['key_sources']], ['b1'])
         self.assertEqual(plan['servers']['3'], '10.0.0.3:2182')
+
+    def test_a_new_card_gets_the_leaders_users_and_broker_password(self):
+        for sid in (1, 2):
+            files = {'picket.sasl.jaasFile': '/users', 'picket.mqtt.passwordFile': f'/secret.{sid}'}
+            self.found[f'b{sid}'].update(own_settings=files, shared_files=files)
+        self.found['b3'] = fresh(3)
+        plan = self.plan('site')
+        self.assertEqual(dict(plan['boards']['b3']['first_settings']),
+                         self.found['b1']['own_settings'])
+        self.assertEqual([plan['boards'][it]['shared_files'] for it in self.hosts],
+                         [[], [], ['/users', '/secret.1']])
+        for path in ('/users', '/secret.1'):
+            self.assertIn({'mark': path, 'board': 'b1', 'file': path}, plan['key_sources'])
+        self.hosts['b3']['picket_settings'] = {'picket.sasl.jaasFile': '/own'}
+        self.assertEqual(self.plan('site')['boards']['b3']['shared_files'], ['/secret.1'])
+
+    def test_only_an_ensemble_with_the_backups_of_init_passes_them_on(self):
+        self.assertFalse(self.plan('site')['has_init_backups'])
+        self.found['b2']['has_init_backups'] = True
+        for goal in ('site', 'reconfigure'):
+            self.assertTrue(self.plan(goal)['has_init_backups'])
 
     def test_a_local_name_is_pinned_to_the_preferred_interface_only_on_adoption(self):
         for found in self.found.values():

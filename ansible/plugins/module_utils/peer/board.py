@@ -10,8 +10,18 @@ from .. import zoo_cfg
 from ..addresses import DEFAULT_PORT, Deadline, Unreachable, resolve
 from ..ensemble import damage_in
 from ..four_letter import ask, fields_of
-from ..setup import failover_files
-from . import credentials, former, own_entries, package, places, processes, room, system
+from ..setup import backup_timer, failover_files
+from . import (
+    credentials,
+    former,
+    own_entries,
+    package,
+    places,
+    processes,
+    room,
+    shared_files,
+    system,
+)
 from .data import Data
 
 NEW_CONFIG = '# Begun by the playbooks of picket.cluster. Lines outside their block stay.\n'
@@ -93,6 +103,8 @@ class Board:
             'resolved': self._resolved(in_force['servers'] if in_force else {}),
             'in_force': in_force,
             'has_super_login': os.path.exists(places.SUPER_LOGIN),
+            'shared_files': shared_files.report(self.settings),
+            'has_init_backups': backup_timer.is_from_init(),
             'sid': self.data.sid,
             'has_served': (self.is_foreign or self.data.remembers_voters or has_earlier_life
                            or self.data.is_repairing),

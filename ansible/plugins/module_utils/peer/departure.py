@@ -4,7 +4,8 @@ import signal
 from pathlib import Path
 
 from .. import durable
-from . import credentials, package, places, system
+from ..setup import backup_timer
+from . import credentials, package, places, shared_files, system
 from .board import Board
 from .data import DIRECTORY_MODE, unused
 from .former import PID_FILE, Former
@@ -32,6 +33,9 @@ def retire(board: Board) -> None:
     for path in (places.CLUSTER_KEY, places.MQTT_PASSWORD, places.MQTT_LOGIN,
                  *credentials.OPTIONAL_FILES):
         durable.remove(path)
+    shared_files.remove()
+    if durable.read_text(places.BACKUP_SETTINGS) == backup_timer.DEFAULT_SETTINGS:
+        durable.remove(places.BACKUP_SETTINGS)
     if os.path.exists(places.CONFIG):
         durable.move(places.CONFIG, f'{places.CONFIG}.retired')
 

@@ -13,7 +13,7 @@ from typing import Optional, Sequence
 
 from .. import durable, zoo_cfg
 from ..wanted_file import WantedFile
-from . import credentials, package, places, super_login, system, volatile
+from . import credentials, package, places, shared_files, super_login, system, volatile
 from .board import NEW_CONFIG, Board
 from .data import Data, is_open_to_service
 
@@ -44,6 +44,8 @@ class Installation:
         self.secrets = {path: credentials.key_text(keys[key['mark']], key['version'])
                         for path, key in plan['keys'].items()}
         self.secrets.update({path: certificates.get(path, '') for path in plan['certificates']})
+        self.secrets.update({path: keys[path] for path in plan.get('shared_files', ())
+                             if shared_files.is_replaceable(path)})
         if login:
             self.secrets[places.SUPER_LOGIN] = f'{login}\n'
         if mqtt_password:

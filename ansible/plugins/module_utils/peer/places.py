@@ -24,5 +24,6 @@ FORMER = f'{SETTINGS}/former-server.json'
 RESTORING = f'{SETTINGS}/restoring.json'
 
 DATA = '/var/lib/picket'
+DEFAULT_BACKUPS = '/var/backups/picket'
 # Packages and backups on their way to and from the controller.
 TRANSIT = '/var/cache/picket'

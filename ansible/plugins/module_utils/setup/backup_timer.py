@@ -9,6 +9,12 @@ from ..wanted_file import WantedFile
 from . import services
 from .changes import HEADER, Changes, settings_file
 
+# Picket recognizes this exact text: see node/management/board/backup-timer.ts.
+DEFAULT_SETTINGS = f'''# The default of picket init and join. See docs/operate/backup.md.
+PICKET_BACKUP_DIR={places.DEFAULT_BACKUPS}
+PICKET_BACKUP_KEEP=3
+PICKET_BACKUP_OPTIONS=--allow-same-disk
+'''
 # Between double quotes, systemd gives these characters a meaning.
 _DIRECTORY = re.compile(r'/[^"\\$`]*')
 
@@ -35,6 +41,30 @@ def set_up(changes: Changes, wanted: Wanted) -> None:
     _make_directory(changes, wanted)
     changes.configure('picket-backup', files, _apply)
     services.keep_running(changes, places.BACKUP_TIMER)
+
+
+def is_from_init() -> bool:
+    """Whether the timer of `picket init` or `join` is on, even if for another directory by now."""
+    settings = durable.read_text(places.BACKUP_SETTINGS)
+    if not settings or settings.startswith(HEADER) or not os.path.isdir(places.DEFAULT_BACKUPS):
+        return False
+    return system.unit_state(places.BACKUP_TIMER).get('UnitFileState') == 'enabled'
+
+
+def set_up_default(changes: Changes) -> None:
+    """As `picket join` does. A board with settings, or with a masked timer, stays as it is."""
+    if (os.path.exists(places.BACKUP_SETTINGS)
+            or system.unit_state(places.BACKUP_TIMER)['LoadState'] != 'loaded'):
+        return
+    changes.write(WantedFile(places.DEFAULT_BACKUPS, state='directory', mode='0700'))
+    services.keep_running(changes, places.BACKUP_TIMER)
+    # The settings come last, because they tell a second run that no work is left.
+    changes.make('flush the timer', system.flush)
+    changes.write(WantedFile(places.BACKUP_SETTINGS, DEFAULT_SETTINGS))
+    try:
+        changes.make('take a backup', lambda: system.start(places.BACKUP_UNIT))
+    except system.Failure as error:
+        changes.warn(f'has no backup yet: {error}')
 
 
 def take_back(changes: Changes, data_dir: str) -> None:

@@ -1,6 +1,6 @@
 ---
 # The steps that do not interrupt any server.
-- name: Read the cluster keys and the login
+- name: Read the cluster keys, the login and the files for new boards
   ansible.builtin.slurp:
     src: "{{ item.file }}"
   delegate_to: "{{ item.board | default(inventory_hostname) }}"
