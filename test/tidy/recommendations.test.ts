@@ -23,7 +23,7 @@ const MENTION =
 const IMPORT = /(?:import|const) \{([^}]*)\} (?:from |= await import\()'(\.[^']+)'/g;
 /** Arguments for other programs, their commands, decrements, and advice that checks `isFixed`. */
 const NO_ADVICE =
-  /['`]--[a-z-]+['=]|\b(?:systemctl|journalctl|tar|\w+\.sh) .*|--\w+(?:\.\w+)? ===|--version|.*\bisFixed \?.*/g;
+  /['`]--[a-z-]+['=]|\b(?:systemctl|journalctl|tar|\w+\.sh) .*|\{playbookCommand\(.*|--\w+(?:\.\w+)? ===|--version|.*\bisFixed \?.*/g;
 /** Text after `picket` that is no command: prose, and the labels of keys and protocols. */
 const NO_COMMAND =
   /^(?:help|is|in|commands|service|login|follow|invitation|ensemble|cluster|key|session)\b/;
