@@ -38,7 +38,11 @@
         name: picket.cluster.peer
         tasks_from: finish
 
-    - name: Schedule backups
+    # A directory of the inventory may not be mounted on a new board yet, so site schedules that.
+    - name: Give new boards the daily backups of picket init
       ansible.builtin.import_role:
         name: picket.cluster.peer
         tasks_from: backup_timer
+      when:
+        - peer_plan.has_init_backups | default(false)
+        - not picket_backup_timer_dir | default('', true)
