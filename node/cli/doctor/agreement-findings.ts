@@ -13,7 +13,6 @@ import { isEnsembleHealthy, lookUp, type Survey } from '../../management/members
 
 const CLOCK_TOLERANCE_MS = 5000;
 const DAY_MS = 86_400_000;
-export const MEMBER_KEY = /^(server|group|weight)\./;
 const CLOCK_REMEDY =
   'set the clock, and check NTP with timedatectl. Certificates, logs and znode times depend on it';
 

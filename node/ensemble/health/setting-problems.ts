@@ -21,9 +21,8 @@ import {
   siteOf,
   type Values,
 } from './reports.ts';
+import { hasTrait } from '../../config/keys/key-traits.ts';
 
-const SECURITY_KEY = /^(picket\.cluster\.|sslQuorum$|portUnification$|quorum\.auth\.)/;
-const ACCESS_KEY = /auth|sasl|acl|login|audit/i;
 const SCHEMES_KEY = 'enforce.auth.schemes';
 const USERS_KEY = 'picket.sasl.jaasFile';
 /** For the keys whose reported value is more than the text of their line. */
@@ -48,20 +47,20 @@ function* valueProblems(reports: Reports): Findings {
   for (const key of new Set(keys)) {
     if (key.startsWith('server.') || key === 'picket.cluster.tls') continue;
     // An older server reports fewer settings, but all groups and weights.
-    const absent = isMembershipKey(key) ? NOT_SET : undefined;
+    const absent = hasTrait(key, 'member') ? NOT_SET : undefined;
     const values = collect(reports, ({ settings }) => settings && (settings[key] ?? absent));
     if (!differs(values)) continue;
     const subject = SUBJECTS.get(key) ?? key;
     const text = `the servers' zoo.cfg files differ: ${subject} is ${describe(values)}`;
     const edit = `use the same value everywhere, and then run: ${boardCommand(site, 'restart')}`;
-    if (isMembershipKey(key)) yield finding('error', 'members-differ', text, edit);
-    else if (SECURITY_KEY.test(key)) {
+    if (hasTrait(key, 'member')) yield finding('error', 'members-differ', text, edit);
+    else if (hasTrait(key, 'linkProtection')) {
       // These keys are changed in a rolling restart, during which they may safely differ.
       const isError = key === 'picket.cluster.keyFile' || views.some((it) => it.refusals);
       yield asPrivate(finding(isError ? 'error' : 'warning', 'protection-differs', text, edit));
     } else {
       const it = finding('warning', 'settings-differ', text, sameValueRemedy(key, values, reports));
-      yield ACCESS_KEY.test(key) ? asPrivate(it) : it;
+      yield hasTrait(key, 'access') ? asPrivate(it) : it;
     }
   }
 }
