@@ -11,7 +11,8 @@ export type FindingCode =
   | { readonly code: 'certificate-host'; readonly host: string }
   | { readonly code: 'certificate-expiry'; readonly expiresAtMs: number }
   | { readonly code: 'store-unusable' | 'store-entry' | 'port-denied' }
-  | { readonly code: 'data-in-use' | 'data-unusable' | 'data-volatile' | 'write-amplification' }
+  | { readonly code: 'data-in-use' | 'data-volatile' | 'write-amplification' }
+  | { readonly code: 'data-unusable'; readonly isRepairable?: true }
   | { readonly code: 'jvm-flag' | 'jvm-flag-unsupported' | 'jvm-flags-unread' | 'default-differs' }
   | { readonly code: 'myid-missing' | 'cannot-vote' | 'key-changed' };
 
