@@ -19,11 +19,11 @@ import type { DataDirs } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import {
   ELSEWHERE_REMEDY,
-  enableTimer,
   planSettings,
   SKIPPED_MARKER,
   writeSettings,
 } from '../../management/board/backup-timer.ts';
+import { BACKUP_TIMER, systemctl } from '../../management/board/systemd.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import type { Progress } from '../../management/command/progress.ts';
 import { notify, warn } from '../../management/command/report.ts';
@@ -70,7 +70,7 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
       const problem = '--keep applies to a directory, not to a named file';
       throw new CommandError(problem, ExitCode.invalidInvocation, 'Pass a directory');
     }
-    const settings = options.daily ? await planDaily(destination, options) : undefined;
+    const settings = options.daily ? planDaily(destination, options) : undefined;
     const take = () => retry(options.wait, () => downloadAndVerify(source, destination, progress));
     const isRotating = destination.isDefault && options.keep !== undefined;
     const backup = await (isRotating && data ? takeOrSkip(take, destination, data) : take());
@@ -90,14 +90,14 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
     process.stdout.write((options.json ? formatJson : formatReport)(backup, deleted));
     if (settings !== undefined) {
       writeSettings(settings);
-      await enableTimer();
+      await systemctl('enable', [BACKUP_TIMER]);
       notify('backup', `this board now writes a backup to ${destination.directory} every day`);
     }
     return ExitCode.ok;
   });
 }
 
-function planDaily({ directory, fileName }: Destination, options: BackupOptions): Promise<string> {
+function planDaily({ directory, fileName }: Destination, options: BackupOptions): string {
   const isOwnServer = options.url === undefined && options.config === CONFIG_DEFAULT;
   if (fileName !== null || !isOwnServer)
     throw new CommandError('--daily needs a directory, and takes neither --url nor --config');

@@ -5,7 +5,6 @@ import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import type { LocalBoard } from '../../management/board/local-board.ts';
 import { outputOf } from '../../management/board/local-server.ts';
-import { REPAIR_NOTE } from '../../management/checks/data-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
 import { queryOwnServer } from '../../management/members/ensemble-state.ts';
@@ -34,9 +33,7 @@ export async function checkRestart(board: LocalBoard, acceptsRisk: boolean): Pro
     throw refusal(new ConfigError(findings.problems).message.split('\n'));
   const risks = [
     ...findings.warningDetails
-      .filter(
-        (it) => HARMFUL_CODES.includes(it.id?.code ?? '') && !it.message.includes(REPAIR_NOTE),
-      )
+      .filter(({ id }) => id && HARMFUL_CODES.includes(id.code) && !('isRepairable' in id))
       .map(formatProblem),
     ...[...accessFindings({ ...board.server, config })]
       .filter(({ severity }) => severity === 'error')

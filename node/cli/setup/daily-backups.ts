@@ -6,25 +6,25 @@ import { errorMessage } from '../../core/system-error.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
 import {
   BACKUP_SETTINGS,
-  BACKUP_TIMER,
   DEFAULT_DIRECTORY,
   DEFAULT_KEEP,
   DEFAULT_SETTINGS,
-  enableTimer,
   hasDefaultSettings,
   readTimerState,
-  startBackupService,
   writeSettings,
 } from '../../management/board/backup-timer.ts';
 import type { LocalBoard } from '../../management/board/local-board.ts';
+import { BACKUP_TIMER, BACKUP_UNIT, systemctl } from '../../management/board/systemd.ts';
 import { print, warn } from '../../management/command/report.ts';
 import { readLastBackup } from '../../server/last-backup.ts';
+
+const FIRST_BACKUP_TIMEOUT_MS = 60_000;
 
 /** The server is serving by now, so a failure is only a warning. */
 export async function turnOnBackups(board: LocalBoard): Promise<void> {
   if (!hasBackupUnit(board)) return;
   try {
-    const state = await readTimerState();
+    const state = readTimerState();
     if (state === '') return;
     if (state.startsWith('masked')) return print(`No daily backups: ${BACKUP_TIMER} is masked.`);
     if (!fs.existsSync(BACKUP_SETTINGS)) {
@@ -34,7 +34,7 @@ export async function turnOnBackups(board: LocalBoard): Promise<void> {
     }
     const isDefault = hasDefaultSettings();
     if (isDefault) fs.mkdirSync(DEFAULT_DIRECTORY, { recursive: true, mode: 0o700 });
-    await enableTimer();
+    await systemctl('enable', [BACKUP_TIMER]);
     print(
       isDefault
         ? `Daily backups: the last ${DEFAULT_KEEP} are kept in ${DEFAULT_DIRECTORY}, on this board.`
@@ -42,7 +42,7 @@ export async function turnOnBackups(board: LocalBoard): Promise<void> {
     );
     // A repeated command must not displace the backups of earlier days.
     if (state === 'enabled' && readLastBackup(board.config.dataDir).seconds > 0) return;
-    await startBackupService().catch(() => {
+    await systemctl('start', [BACKUP_UNIT], FIRST_BACKUP_TIMEOUT_MS).catch(() => {
       warn('the first backup has not succeeded yet; see sudo journalctl -u picket-backup');
     });
   } catch (error) {

@@ -1,16 +1,13 @@
 /** The package's daily backups: their settings, their timer and their default place. */
-import { execFile } from 'node:child_process';
+
 import fs from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { readTextIfExists } from '../../config/text-file.ts';
-import { errorMessage } from '../../core/system-error.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
+import { BACKUP_TIMER, querySystemd } from './systemd.ts';
 
-export const BACKUP_TIMER = 'picket-backup.timer';
 export const BACKUP_SETTINGS = '/etc/picket/backup.env';
 /** Outside dataDir, which the server's user owns and a purge deletes. */
 export const DEFAULT_DIRECTORY = '/var/backups/picket';
@@ -26,8 +23,6 @@ PICKET_BACKUP_KEEP=${DEFAULT_KEEP}
 PICKET_BACKUP_OPTIONS=--allow-same-disk
 `;
 
-const SYSTEMCTL_TIMEOUT_MS = 60_000;
-
 export function hasDefaultSettings(): boolean {
   return readTextIfExists(BACKUP_SETTINGS) === DEFAULT_SETTINGS;
 }
@@ -37,35 +32,18 @@ export function writeSettings(text: string): void {
 }
 
 /** As `systemctl is-enabled` prints it, such as `masked`. Empty if there is no such timer. */
-export async function readTimerState(): Promise<string> {
-  const state = await systemctl('is-enabled', BACKUP_TIMER).catch(({ stdout = '' }) => stdout);
-  return state.trim().replace('not-found', '');
-}
-
-export async function enableTimer(): Promise<void> {
-  try {
-    await systemctl('enable', '--now', BACKUP_TIMER);
-    // The board may be unplugged next, and systemctl does not flush its links.
-    await promisify(execFile)('sync', ['-f', '/etc/systemd/system']);
-  } catch (error) {
-    const problem = `cannot turn on ${BACKUP_TIMER}: ${errorMessage(error).trim()}`;
-    throw new CommandError(problem, ExitCode.rejected);
-  }
-}
-
-/** Takes a backup as the timer does. After the timeout, systemd goes on with it. */
-export async function startBackupService(): Promise<void> {
-  await systemctl('start', 'picket-backup.service');
+export function readTimerState(): string {
+  return querySystemd('is-enabled', BACKUP_TIMER).text.replace('not-found', '');
 }
 
 /** The text of backup.env for `picket backup --daily`. It keeps the user's other lines. */
-export async function planSettings(
+export function planSettings(
   directory: string,
   keep: number | undefined,
   allowsSameDisk: boolean,
-): Promise<string> {
+): string {
   const refuse = (problem: string): CommandError => new CommandError(`--daily: ${problem}`);
-  const state = await readTimerState();
+  const state = readTimerState();
   if (state === '') throw refuse(`${BACKUP_TIMER} is missing; install the Debian package`);
   if (state.startsWith('masked'))
     throw refuse(`the timer is masked; first run sudo systemctl unmask ${BACKUP_TIMER}`);
@@ -89,8 +67,4 @@ export async function planSettings(
     .map((line) => line.replace('--allow-same-disk', ''));
   const sameDisk = allowsSameDisk ? ['PICKET_BACKUP_OPTIONS=--allow-same-disk'] : [];
   return [...kept, ...added, ...sameDisk, ''].join('\n');
-}
-
-async function systemctl(...args: string[]): Promise<string> {
-  return (await promisify(execFile)('systemctl', args, { timeout: SYSTEMCTL_TIMEOUT_MS })).stdout;
 }

@@ -10,6 +10,7 @@ import { KERNEL_LOCK_NAME, MY_ID_FILE_NAME, SNAPSHOTS_NAME } from '../../log/lay
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { CommandError } from '../command/command-error.ts';
 import { type Listener, listListeners, type ProcessInfo, readProcess } from './processes.ts';
+import { querySystemd, SERVER_UNIT } from './systemd.ts';
 
 export interface LocalServer {
   /** Its `servers` are the current members, which may differ from those in zoo.cfg. */
@@ -78,7 +79,7 @@ export function nameOfUser(uid: number): string {
 
 function readUnit(file: string): Unit | undefined {
   if (!fs.existsSync('/run/systemd/system')) return undefined;
-  const text = outputOf('systemctl', 'show', 'picket.service', `--property=${UNIT_PROPERTIES}`);
+  const { text } = querySystemd('show', SERVER_UNIT, `--property=${UNIT_PROPERTIES}`);
   const lines = text.matchAll(/^(\w+)=(.*)$/gm);
   const unit = new Map(Array.from(lines, ([, name = '', value = '']) => [name, value]));
   return unit.get('ExecStart')?.includes(` ${path.resolve(file)} `) ? unit : undefined;

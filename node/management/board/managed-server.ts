@@ -4,7 +4,8 @@ import { readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { lockDirectories } from '../../log/lock/lock-file.ts';
 import { findLocalServer } from './local-server.ts';
-import { type Board, resumeServer, SERVER_UNIT, stopServer } from './services.ts';
+import { type Board, resumeServer, stopServer } from './services.ts';
+import { SERVER_UNIT } from './systemd.ts';
 
 export const SURVEY_INTERVAL_MS = 500;
 

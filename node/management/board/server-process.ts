@@ -7,15 +7,13 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
-import { print } from '../command/report.ts';
 import type { LocalBoard } from './local-board.ts';
-import { outputOf } from './local-server.ts';
 import { readProcess } from './processes.ts';
+import { askToStart } from './services.ts';
+import { AGENT_UNIT, querySystemd, SERVER_UNIT } from './systemd.ts';
 
 export type OrderResult = 'done' | 'late' | 'failed';
 
-const SERVER = 'picket.service';
-const AGENT = 'picket-host.service';
 const LATE_CODE = 75;
 /** The child reads the clock, because this process may be paused just before it starts one. */
 const IN_TIME = `read -r now _ </proc/uptime; [ "\${now%.*}" -lt "$0" ] || exit ${LATE_CODE}`;
@@ -30,8 +28,8 @@ export class ServerProcess {
     const { unit } = board.server;
     const hasAgent =
       unit !== undefined &&
-      ['is-active', 'is-enabled'].some((it) => outputOf('systemctl', it, AGENT) !== '');
-    this.units = unit === undefined ? [] : [SERVER, ...(hasAgent ? [AGENT] : [])];
+      ['is-active', 'is-enabled'].some((it) => querySystemd(it, AGENT_UNIT).isOk);
+    this.units = unit === undefined ? [] : [SERVER_UNIT, ...(hasAgent ? [AGENT_UNIT] : [])];
     const { pid } = this;
     if (pid === undefined) return;
     // The lock may also belong to a command such as picket restore.
@@ -49,7 +47,7 @@ export class ServerProcess {
     const pid = lockOwner(this.board.server.config.dataDir);
     if (pid !== null || !this.isManaged) return pid;
     // In a container, the unit's sandbox can have another boot id, which hides the lock's owner.
-    return Number(outputOf('systemctl', 'show', '--value', '-p', 'MainPID', SERVER)) || null;
+    return Number(querySystemd('show', '--value', '-p', 'MainPID', SERVER_UNIT).text) || null;
   }
 
   get isManaged(): boolean {
@@ -76,13 +74,8 @@ export class ServerProcess {
     });
   }
 
-  /** Without systemd, the user or a supervisor starts the new process. */
   onStopped(): void {
-    if (this.isManaged || isAlive(this.pid)) return;
-    print(
-      'Start the server in another terminal:',
-      `  picket server ${shellQuote(this.board.file)}`,
-    );
+    if (!this.isManaged && !isAlive(this.pid)) askToStart(this.board);
   }
 
   /** How to find out why the server does not start. */

@@ -1,8 +1,6 @@
 /** Starts and stops this board's server, through systemd if its unit runs this zoo.cfg. */
-import { execFile } from 'node:child_process';
+
 import process from 'node:process';
-import { promisify } from 'node:util';
-import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -10,12 +8,11 @@ import { CommandError } from '../command/command-error.ts';
 import { poll } from '../command/poll.ts';
 import { print } from '../command/report.ts';
 import type { LocalBoard } from './local-board.ts';
-import { outputOf } from './local-server.ts';
+import { AGENT_UNIT, BACKUP_TIMER, SERVER_UNIT, systemctl } from './systemd.ts';
 
 export type Board = Pick<LocalBoard, 'file' | 'server'>;
 
-export const SERVER_UNIT = 'picket.service';
-const UNITS = [SERVER_UNIT, 'picket-host.service'];
+const UNITS = [SERVER_UNIT, AGENT_UNIT];
 const STOP_TIMEOUT_MS = 40_000;
 
 export function isRunning({ server }: Board): boolean {
@@ -23,19 +20,23 @@ export function isRunning({ server }: Board): boolean {
 }
 
 export async function startServer(board: LocalBoard): Promise<void> {
-  if (board.server.unit !== undefined) return await systemctl(['enable', '--now'], UNITS);
+  if (board.server.unit !== undefined) return await systemctl('enable', UNITS);
   await resumeServer(board);
 }
 
 /** Leaves the units enabled or disabled, as they are. */
 export async function resumeServer(board: Board): Promise<void> {
-  if (board.server.unit !== undefined) return await systemctl(['start'], [SERVER_UNIT]);
-  if (isRunning(board)) return;
+  if (board.server.unit !== undefined) return await systemctl('start', [SERVER_UNIT]);
+  if (!isRunning(board)) askToStart(board);
+}
+
+/** Without systemd, the user or a supervisor starts the server. */
+export function askToStart(board: Board): void {
   print('Start the server in another terminal:', `  picket server ${shellQuote(board.file)}`);
 }
 
 export async function stopServer(board: Board, units = UNITS): Promise<void> {
-  if (board.server.unit !== undefined) await systemctl(['stop'], units);
+  if (board.server.unit !== undefined) await systemctl('stop', units);
   const { dataDir } = board.server.config;
   const pid = lockOwner(dataDir);
   // The lock may also belong to a command such as picket restore.
@@ -55,19 +56,5 @@ export async function stopServer(board: Board, units = UNITS): Promise<void> {
 }
 
 export async function disableServices({ server }: LocalBoard): Promise<void> {
-  if (server.unit !== undefined)
-    await systemctl(['disable', '--now'], [...UNITS, 'picket-backup.timer']);
-}
-
-async function systemctl(args: readonly string[], units: readonly string[]): Promise<void> {
-  const run = promisify(execFile);
-  const installed = units.filter((unit) => outputOf('systemctl', 'cat', unit) !== '');
-  try {
-    await run('systemctl', [...args, ...installed]);
-    // The board may be unplugged next, and systemctl does not flush its links.
-    await run('sync', ['-f', '/etc/systemd/system']);
-  } catch (error) {
-    const remedy = 'Run sudo picket doctor, fix the cause, and repeat this command';
-    throw new CommandError(`${errorMessage(error).trim()}\n${remedy}`, ExitCode.rejected);
-  }
+  if (server.unit !== undefined) await systemctl('disable', [...UNITS, BACKUP_TIMER]);
 }

@@ -65,7 +65,8 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
     inspectDataDirs(config);
     const disk = new OsDisk();
     const repair = checkJournal(disk, config, typeof ownSid === 'number' ? ownSid : null);
-    if (repair !== null) settings.warn('dataDir', repair, { code: 'data-unusable' });
+    if (repair !== null)
+      settings.warn('dataDir', repair, { code: 'data-unusable', isRepairable: true });
     if (config.servers.length > 0) readVoters(disk, config.dataDir);
   } catch (thrown) {
     const directories = [config.dataDir, config.dataLogDir];
