@@ -18,6 +18,8 @@ import { detectVolatileStorage } from '../../log/file-system.ts';
 import type { DataDirs } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import {
+  createDefaultDirectory,
+  DEFAULT_DIRECTORY,
   ELSEWHERE_REMEDY,
   planSettings,
   SKIPPED_MARKER,
@@ -65,6 +67,7 @@ const RETRY_MS = { first: 250, max: 30_000 };
 export function runBackup(destinationPath: string, options: BackupOptions): Promise<number> {
   return runTool('backup', async (progress) => {
     const { source, data } = await openSource(options);
+    if (options.daily && destinationPath === DEFAULT_DIRECTORY) createDefaultDirectory();
     const destination = new Destination(destinationPath, data, options.allowSameDisk);
     if (options.keep !== undefined && destination.fileName !== null) {
       const problem = '--keep applies to a directory, not to a named file';

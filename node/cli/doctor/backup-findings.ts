@@ -1,15 +1,24 @@
-/** Checks the age and the place of the ensemble's backups, if any server is set up to take them. */
+/** Checks that the ensemble has backups, and their age and place. */
 import fs from 'node:fs';
+import path from 'node:path';
 import { type Findings, finding } from '../../admin/health/finding.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { boardCommand, playbookCommand } from '../../config/remedies.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { detectVolatileStorage } from '../../log/file-system.ts';
 import {
+  BACKUP_SETTINGS,
   DEFAULT_DIRECTORY,
+  DEFAULT_KEEP,
   ELSEWHERE_REMEDY,
   hasDefaultSettings,
+  readTimerState,
   SKIPPED_MARKER,
 } from '../../management/board/backup-timer.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
+import { BACKUP_TIMER } from '../../management/board/systemd.ts';
 import type { Survey } from '../../management/members/survey.ts';
 import { type BackupTimes, readLastBackup } from '../../server/last-backup.ts';
 import { listBackups } from '../backup/backup-names.ts';
@@ -28,6 +37,9 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
   for (const [sid, { lastBackupSeconds: seconds, lastExternalBackupSeconds: external }] of views) {
     if (seconds !== undefined) timesBySid.set(sid, { seconds, externalSeconds: external });
   }
+  const isOnlyCandidate = [...timesBySid.keys()].every((sid) => sid === config.sid);
+  if (unit !== undefined && views.has(config.sid) && isOnlyCandidate)
+    yield* timerFindings(config, timesBySid.size > 0);
   if (timesBySid.size === 0) return;
   // Up to 0.4.0, servers do not report the place, and refuse their own disk by default.
   const findLatest = (field: keyof BackupTimes) =>
@@ -53,6 +65,24 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
     const text = `the latest known backup off the cards, from server ${sid}, is ${externalAge}`;
     yield finding('warning', 'backup', text, REMEDY);
   }
+}
+
+/** Masking the timer opts out. */
+function* timerFindings(config: PeerConfig, hasBackup: boolean): Findings {
+  if (path.resolve(config.file) !== CONFIG_DEFAULT || readTimerState() !== 'disabled') return;
+  // Other installations never had them by default, and may be backed up from another machine.
+  const severity = config.installation === 'init' && !hasBackup ? 'warning' : 'note';
+  const text = 'daily backups are off on this board, and no other server reports a backup';
+  yield finding(severity, 'backup', text, describeTurningOn(config));
+}
+
+function describeTurningOn(config: PeerConfig): string {
+  if (config.installation === 'ansible')
+    return `mount a disk, set picket_backup_timer_dir, and run: ${playbookCommand('site')}`;
+  if (fs.existsSync(BACKUP_SETTINGS)) return `sudo systemctl enable --now ${BACKUP_TIMER}`;
+  if (detectVolatileStorage(DEFAULT_DIRECTORY) !== null) return ELSEWHERE_REMEDY;
+  const words = `backup ${DEFAULT_DIRECTORY} --daily --keep ${DEFAULT_KEEP} --allow-same-disk`;
+  return `run on each board: ${boardCommand(config, words)}`;
 }
 
 function* skippedFindings(ensembleId: string | undefined): Findings {

@@ -6,6 +6,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
 import {
   BACKUP_SETTINGS,
+  createDefaultDirectory,
   DEFAULT_DIRECTORY,
   DEFAULT_KEEP,
   DEFAULT_SETTINGS,
@@ -33,7 +34,7 @@ export async function turnOnBackups(board: LocalBoard): Promise<void> {
       writeSettings(DEFAULT_SETTINGS);
     }
     const isDefault = hasDefaultSettings();
-    if (isDefault) fs.mkdirSync(DEFAULT_DIRECTORY, { recursive: true, mode: 0o700 });
+    if (isDefault) createDefaultDirectory();
     await systemctl('enable', [BACKUP_TIMER]);
     print(
       isDefault

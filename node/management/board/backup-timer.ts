@@ -23,6 +23,13 @@ PICKET_BACKUP_KEEP=${DEFAULT_KEEP}
 PICKET_BACKUP_OPTIONS=--allow-same-disk
 `;
 
+const OPTIONS_LINE = /^\s*PICKET_BACKUP_OPTIONS\s*=\s*(["']?)(.*?)\1\s*$/;
+const CONTINUED_LINE = /^([^#;\n].*)\\\r?\n/gm;
+
+export function createDefaultDirectory(): void {
+  fs.mkdirSync(DEFAULT_DIRECTORY, { recursive: true, mode: 0o700 });
+}
+
 export function hasDefaultSettings(): boolean {
   return readTextIfExists(BACKUP_SETTINGS) === DEFAULT_SETTINGS;
 }
@@ -55,16 +62,33 @@ export function planSettings(
   const old = hasDefaultSettings() ? '' : (readTextIfExists(BACKUP_SETTINGS) ?? '');
   if (old.startsWith('# Written by the Ansible collection'))
     throw refuse('the playbooks manage the timer; set picket_backup_timer_dir');
+  const isDefault = directory === DEFAULT_DIRECTORY && keep === DEFAULT_KEEP && allowsSameDisk;
+  if (isDefault && old === '') return DEFAULT_SETTINGS;
   const added = [
     `PICKET_BACKUP_DIR="${directory}"`,
     ...(keep === undefined ? [] : [`PICKET_BACKUP_KEEP=${keep}`]),
   ];
   const nameOf = (line: string): string | undefined => line.split('=')[0]?.trim();
-  // An inherited --allow-same-disk would fill the card while the new disk is not mounted.
   const kept = old
+    .replace(CONTINUED_LINE, '$1')
     .split(/\r?\n/)
-    .filter((line) => line !== '' && !added.map(nameOf).includes(nameOf(line)))
-    .map((line) => line.replace('--allow-same-disk', ''));
-  const sameDisk = allowsSameDisk ? ['PICKET_BACKUP_OPTIONS=--allow-same-disk'] : [];
-  return [...kept, ...added, ...sameDisk, ''].join('\n');
+    .filter((line) => line !== '' && !added.map(nameOf).includes(nameOf(line)));
+  return [...withSameDisk(kept, allowsSameDisk), ...added, ''].join('\n');
+}
+
+/**
+ * Edits the options in place, because systemd uses only the last assignment. An inherited
+ * --allow-same-disk would fill the card while the new disk is not mounted.
+ */
+function withSameDisk(lines: readonly string[], isAllowed: boolean): string[] {
+  const flag = '--allow-same-disk';
+  const edited = lines.flatMap((line) => {
+    const [, quote, value] = OPTIONS_LINE.exec(line) ?? [];
+    if (value === undefined) return line;
+    const own = value.replaceAll(flag, '').trim();
+    const options = isAllowed ? `${own} ${flag}` : own;
+    return own === '' ? [] : `PICKET_BACKUP_OPTIONS=${quote}${options}${quote}`;
+  });
+  const needsLine = isAllowed && !edited.some((line) => OPTIONS_LINE.test(line));
+  return needsLine ? [...edited, `PICKET_BACKUP_OPTIONS=${flag}`] : edited;
 }

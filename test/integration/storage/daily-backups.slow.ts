@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { after, before, describe, it } from 'node:test';
+import { DEFAULT_SETTINGS } from '../../../node/management/board/backup-timer.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
@@ -70,7 +71,34 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
 
   it('leave a masked timer alone', () => {
     assert.match(sh(init), /No daily backups: picket-backup.timer is masked/);
+    assert.doesNotMatch(doctor(), /backups are off/);
     sh(`test ! -e ${SETTINGS}; echo disabled >timer`);
+  });
+
+  it('are turned on as doctor says, if an earlier init has left them off', (t) => {
+    t.after(() =>
+      sh(`rm -rf ${SETTINGS} ${DIRECTORY} card/data/last-backup; echo disabled >timer`),
+    );
+    const [, remedy = 'false'] =
+      /^warning: daily backups are off.*\n.*: sudo (.*)/m.exec(doctor()) ?? [];
+    sh(remedy);
+    runTimer();
+    assert.equal(backups().length, 2);
+    assert.equal(sh(`cat ${SETTINGS}`), DEFAULT_SETTINGS);
+    assert.doesNotMatch(doctor(), /backups are off/);
+  });
+
+  it("keep the user's own options", (t) => {
+    t.after(() =>
+      sh(`rm -f ${SETTINGS} stick/*.backup card/data/last-backup; echo disabled >timer`),
+    );
+    const options = (): string => sh(`. ${SETTINGS}; echo $PICKET_BACKUP_OPTIONS`);
+    sh(`echo 'PICKET_BACKUP_OPTIONS="--json \\\n --wait 5"' >${SETTINGS}`);
+    sh('picket backup stick --daily --allow-same-disk');
+    assert.equal(options(), '--json --wait 5 --allow-same-disk\n');
+    // Version 0.5.0 added such a line.
+    sh(`echo PICKET_BACKUP_OPTIONS=--allow-same-disk >>${SETTINGS}; picket backup stick --daily`);
+    assert.equal(options(), '--json --wait 5\n');
   });
 
   it('start with a backup that only root can reach, and doctor notes its place', () => {
