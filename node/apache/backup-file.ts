@@ -69,6 +69,7 @@ export interface BackupSummary {
 export async function verifyBackup(
   file: string,
   onProgress: (fraction: number) => void,
+  onNode?: SnapshotParts['addNode'],
 ): Promise<BackupSummary> {
   const counts = { znodes: 1, ephemerals: 0, sessions: 0 };
   let sum = 0n;
@@ -77,6 +78,7 @@ export async function verifyBackup(
       counts.sessions += 1;
     },
     addNode(node) {
+      onNode?.(node);
       counts.znodes += 1;
       if (ownerKind(node.ephemeralOwner) === 'session') counts.ephemerals += 1;
       sum += BigInt(znodeDigest(node));

@@ -5,7 +5,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import readline from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import {
   type BackupSummary,
@@ -19,10 +18,13 @@ import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
 import { loadConfigFile, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
-import { printable, printableLines } from '../../core/printable.ts';
+import { printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
+import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { isEnsembleIdText } from '../../core/zab/identity.ts';
+import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
+import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { makeDirectory } from '../../log/data-dir.ts';
 import { StorageError } from '../../log/errors.ts';
@@ -36,15 +38,18 @@ import {
   stopOwnServer,
   whileLocked,
 } from '../../management/board/managed-server.ts';
+import { describeReplacement, refuseMemberAddress } from '../../management/board/new-card.ts';
+import { askYesOrNo } from '../../management/command/ask.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import type { Progress } from '../../management/command/progress.ts';
 import { warn } from '../../management/command/report.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
 import { isFile } from '../../offline/config-directories.ts';
 import { readFormerData } from '../../offline/former-data.ts';
-import { predictStartAfter } from '../../offline/start-prediction.ts';
+import { predictStart, predictStartAfter } from '../../offline/start-prediction.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
+import { locateKnownMembers } from '../recover/survey.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
@@ -81,9 +86,11 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
       // lost its data and started with an empty tree.
       throw invocationError(`${source} is a directory`, 'Name one backup, the same on every board');
     }
-    const backup = await verifyAndShow(source, progress);
+    const { backup, members } = await verifyAndShow(source, progress);
     if (options.dryRun) return ExitCode.ok;
     const config = loadOwnConfig(options);
+    if (await wouldServeAlone(config, options))
+      await refuseMemberAddress(config, members, backup.ensembleId);
     const load = () => loadTree(source, config, progress);
     const { manageServices } = options;
     if (manageServices) checkDirectories(config);
@@ -126,6 +133,14 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
   });
 }
 
+/** With --manage-services, a member that has lost its data takes the backup's members. */
+async function wouldServeAlone(config: PeerConfig, options: RestoreOptions): Promise<boolean> {
+  if (config.mode === 'standalone') return true;
+  if (config.servers.length > 1) return false;
+  const { servers } = await locateKnownMembers(config);
+  return servers.length === 1 && !(options.manageServices && 'reason' in predictStart(config));
+}
+
 async function joinRestore(
   id: string,
   source: string | undefined,
@@ -139,7 +154,12 @@ async function joinRestore(
     );
   const config = loadOwnConfig(options);
   if (config.mode === 'standalone')
-    throw invocationError('this board is not a member of an ensemble', 'Use picket join');
+    throw CommandError.multiline(
+      [
+        'this board is not a member of an ensemble, so finish the restore without it first.',
+        ...describeReplacement(config),
+      ].join('\n'),
+    );
   checkDirectories(config);
   const restore = await ManagedRestore.create(config, options);
   if (!options.yes) await confirm(`Stop server ${config.sid}, and replace its data?`);
@@ -215,15 +235,22 @@ function requireReadable(file: string): void {
   }
 }
 
-async function verifyAndShow(file: string, progress: Progress): Promise<BackupSummary> {
+async function verifyAndShow(
+  file: string,
+  progress: Progress,
+): Promise<{ backup: BackupSummary; members: readonly ServerSpec[] }> {
   requireReadable(file);
   if (!isBackup(file)) throw invocationError(`${file} is not a backup`, NAME_A_BACKUP);
   if (isInDataDirectory(file))
     throw invocationError(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
-  const summary = await verifyBackup(file, (fraction) => progress.show('verifying', fraction));
+  let text = '';
+  const onProgress = (fraction: number): void => progress.show('verifying', fraction);
+  const backup = await verifyBackup(file, onProgress, (node) => {
+    if (node.path === CONFIG_PATH) text = Buffer.from(node.data ?? []).toString();
+  });
   progress.clear();
-  process.stdout.write(describeBackup(file, summary));
-  return summary;
+  process.stdout.write(describeBackup(file, backup));
+  return { backup, members: parseConfiguration(text)?.servers ?? [] };
 }
 
 function isBackup(file: string): boolean {
@@ -279,11 +306,6 @@ async function confirm(question: string): Promise<void> {
       'nothing was changed',
       'To restore this backup without a terminal, pass --yes',
     );
-  process.stdout.write(`\n${printable(question)} [y/N] `);
-  for await (const line of readline.createInterface({ input: process.stdin, terminal: false })) {
-    process.stdin.destroy();
-    if (/^y(es)?$/i.test(line.trim())) return;
-    break;
-  }
+  if (await askYesOrNo(question)) return;
   throw invocationError('the restore was not confirmed', 'Nothing was changed');
 }

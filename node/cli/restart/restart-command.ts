@@ -1,7 +1,10 @@
 /** `picket restart`: restarts this board's services when that is safe. */
 import process from 'node:process';
+import { boardCommand } from '../../config/remedies.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
+import { describeReplacement } from '../../management/board/new-card.ts';
 import { describeUnfinished } from '../../management/board/undo-file.ts';
+import { askYesOrNo } from '../../management/command/ask.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { print, warn } from '../../management/command/report.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
@@ -18,6 +21,7 @@ export function runRestart(file: string, options: RestartOptions): Promise<numbe
       throw new CommandError(
         'cannot restart the services as this user; run this command with sudo',
       );
+    await confirmFirstStart(board);
     const unfinished = describeUnfinished(board.file);
     if (unfinished !== undefined) warn(unfinished);
     if ((await safeRestart(board, options)) === 'noLeader') {
@@ -27,4 +31,17 @@ export function runRestart(file: string, options: RestartOptions): Promise<numbe
     print(`The server is serving, with Picket ${packageVersion()}.`);
     return ExitCode.ok;
   });
+}
+
+/** Scripts may start a standalone server this way, so without a terminal this only warns. */
+async function confirmFirstStart({ config, hasData, server }: LocalBoard): Promise<void> {
+  if (config.servers.length > 0 || config.hasLeft || hasData || server.isRunning) return;
+  warn('this board was never set up, so its server would serve an empty tree alone');
+  print(
+    `To start a new ensemble, run: ${boardCommand(config, 'init')}`,
+    ...describeReplacement(config),
+  );
+  const isInteractive = process.stdin.isTTY && process.stdout.isTTY;
+  if (isInteractive && !(await askYesOrNo('Start it as a standalone server?')))
+    throw new CommandError('the server was not started');
 }

@@ -2,6 +2,8 @@
  * `picket join`. The files are written before the server becomes a member, so that a repeated
  * command recognizes that member as its own. It joins as an observer, which cannot cost the quorum.
  */
+
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { hasDurableStorage } from '../../core/boards/board-report.ts';
 import {
   type Configuration,
@@ -11,7 +13,6 @@ import {
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import {
   chooseAddress,
@@ -275,13 +276,15 @@ function earlierId(board: LocalBoard, address: ServerSpec): number | null {
 }
 
 function existingData({ config, file }: LocalBoard): CommandError {
-  const command =
+  // runSetup adds --config.
+  const leave = `${file === CONFIG_DEFAULT ? 'sudo ' : ''}picket leave --local`;
+  const remedy =
     config.servers.length === 0
-      ? `stop the server and run picket set-aside ${shellQuote(file)}`
-      : LEAVE_REMEDY;
+      ? `Before you join again, stop this standalone server and set its data aside: ${leave}`
+      : `To set it aside, ${LEAVE_REMEDY}. Then join again`;
   return new CommandError(
     `${config.dataDir} has data already, and nothing was changed`,
     ExitCode.conflict,
-    `To set it aside, ${command}. Then join again`,
+    remedy,
   );
 }

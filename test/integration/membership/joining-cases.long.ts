@@ -40,7 +40,7 @@ test('an expired secret, another version and existing data are refused', async (
   await b.refuses(`${join} --address ${a.address}`, invalid, /cannot listen .* --address/);
   await b.restart();
   await b.write('/own');
-  await b.refuses(join, conflict, /has data already.* set-aside/);
+  await b.refuses(join, conflict, /has data already.* leave .*--local/);
   await b.assertHas('/own');
   await b.server?.stop();
   await b.succeeds('set-aside');

@@ -1,0 +1,77 @@
+/** A member's new card must not come to serve alone at the member's address. */
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, describe, it } from 'node:test';
+import { shellQuote } from '../../../node/formats/shell-quote.ts';
+import { isInstalled } from '../../../node/lab/boards/commands.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
+import { form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { killAll, Program, until } from '../../helpers/system/processes.ts';
+
+const SETTINGS = ['tickTime=200', 'initLimit=50', 'syncLimit=25', 'maxSessionTimeout=4000'];
+const REFUSAL = /would serve alone.* join --replace INVITATION/s;
+
+describe('the new card of a member', () => {
+  let a: SetupBoard, b: SetupBoard, card: SetupBoard;
+  let systemd: FakeSystemd;
+  let join: string;
+  let backup: string;
+
+  before(async () => {
+    [a, b, card] = await threeBoards(...SETTINGS);
+    systemd = new FakeSystemd(card.file);
+    card.options = { env: systemd.env };
+    ({ join } = await form(a, b));
+    // Like the first daily backup, it does not list the boards that join later.
+    backup = a.path('early.backup');
+    await a.succeeds(`backup ${backup} --allow-same-disk`);
+    await card.succeeds(join);
+  });
+  beforeEach(async () => {
+    systemd.kill();
+    await until('the server to exit', 10_000, () => systemd.pid === undefined);
+    card.flash(...SETTINGS);
+  });
+  after(async () => {
+    systemd.kill();
+    await killAll();
+  });
+
+  it('takes no backup, although a server on another port does', async () => {
+    await card.refuses(`restore ${backup} --yes --manage-services`, ExitCode.rejected, REFUSAL);
+    await card.refuses(`restore ${backup} --yes`, ExitCode.rejected, REFUSAL);
+    await (await SetupBoard.create()).succeeds(`restore ${backup} --yes`);
+  });
+
+  it('imports no backup', async () => {
+    assertExit(await runPicket(['import', backup, '--to', card.file]), ExitCode.rejected, REFUSAL);
+  });
+
+  const skip = !isInstalled('script') && 'needs script, for a terminal';
+  it('is not started by a setting, a user, or an unconfirmed restart', { skip }, async () => {
+    await card.succeeds('config set maxClientCnxns=77', /not running/);
+    await card.succeeds('user add app --password-file -', /not running/, {
+      input: 'long secret\n',
+    });
+    const line = [process.execPath, MAIN, 'restart', '--config', card.file].map(shellQuote);
+    const terminal = new Program('script', ['-qec', line.join(' '), '/dev/null'], card.options);
+    await terminal.waitFor(/never set up.* init .* join --replace .*\[y\/N\]/s);
+    terminal.write('\n');
+    assert.equal((await terminal.exited).code, ExitCode.invalidInvocation);
+    assert.equal(systemd.pid, undefined);
+  });
+
+  it('joins by the printed commands after a script has started it', async () => {
+    const warning = await card.succeeds('restart', /The server is serving/);
+    const refusal = await card.run(`${join} --replace`);
+    assertExit(refusal, ExitCode.conflict, /has data already/);
+    const [, leave = ''] = /aside: (.*)$/m.exec(refusal.output) ?? assert.fail(refusal.output);
+    await new Program('sh', ['-c', leave], card.options).awaitSuccess();
+    const [, printed = ''] = /and here: (.*)$/m.exec(warning) ?? assert.fail(warning);
+    const line = printed.replace('INVITATION', `${join.split(' ')[1]} --address ${card.address}`);
+    await new Program('sh', ['-c', line], card.options).awaitSuccess();
+    await card.assertHas('/kept');
+  });
+});
