@@ -4,16 +4,13 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BackupSummary } from '../../apache/backup-file.ts';
-import { formatHostPort } from '../../client/connect-string.ts';
-import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { skipEpochs } from '../../core/zab/leader/epoch-choice.ts';
-import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
+import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { writeEdit } from '../../management/board/config-editor.ts';
 import {
@@ -25,7 +22,7 @@ import {
   whileLocked,
 } from '../../management/board/managed-server.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { print } from '../../management/command/report.ts';
+import { print, warn } from '../../management/command/report.ts';
 import { boardAccessOf } from '../../management/connection/board-access.ts';
 import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import { readFormerData } from '../../offline/former-data.ts';
@@ -54,7 +51,14 @@ import {
   readLocalSurvivor,
   type Survivor,
 } from '../recover/survey.ts';
-import { type RestoreNote, readNote, removeNote, writeNote } from './restore-note.ts';
+import { REPEAT_SOURCE, RestoreAdvice } from './restore-advice.ts';
+import {
+  hasCheckDigits,
+  type RestoreNote,
+  readNote,
+  removeNote,
+  writeNote,
+} from './restore-note.ts';
 import {
   chooseFounders,
   findOldQuorum,
@@ -77,12 +81,14 @@ export interface ManagedOptions {
 const UNCHANGED =
   'The server is stopped, and its data is unchanged. Repeat this command, or start the server to ' +
   'give up';
+/** Shorter waits are normal, and need no advice. */
+const ADVICE_DELAY_MS = 10_000;
 
 export class ManagedRestore {
   private readonly config: PeerConfig;
   private readonly options: ManagedOptions;
   private readonly target: Target;
-  private readonly printed = new Set<string>();
+  private readonly printedAtMs = new Map<string, number>();
   private known: KnownMembers;
   private holdMs: number;
 
@@ -159,14 +165,19 @@ export class ManagedRestore {
     const { servers, onlyInFile } = this.known;
     const responses = await queryServers(this.target, servers, onlyInFile);
     const { survivors, outsiders, refusingSids } = responses;
-    const finished = findRivals(responses, this.ownIds).find((it) => it.hasLeader);
+    if ([...survivors, ...outsiders].some((it) => it.ensembleId === id)) return;
+    const [rival] = findRivals(responses, this.ownIds);
     const isServing = survivors.some((it) => it.sid === this.config.sid && it.hasLeader);
-    const hasId = [...survivors, ...outsiders].some((it) => it.ensembleId === id);
-    if (!(isServing || finished) || hasId || refusingSids.length > 0) return;
-    const remedy = finished
-      ? `To take the data of server ${finished.sid}, run: ` +
-        this.joinCommand(finished.ensembleId, finished.sid)
-      : 'Begin on the board with the backup, and paste what it prints';
+    const mayHaveBegun = !(isServing || rival?.hasLeader) || refusingSids.length > 0;
+    // The ids of 0.5.0 have no check digits, so a stopped server may wait for any id.
+    const isStopped = lockOwner(this.config.dataDir) === undefined;
+    if (mayHaveBegun && hasCheckDigits(id)) return;
+    if (mayHaveBegun && isStopped) return warn(`the id ${id} is mistyped, unless 0.5.0 printed it`);
+    const ifNone = mayHaveBegun
+      ? 'The id is mistyped: paste the printed command. If Picket 0.5.0 printed it, first stop ' +
+        'this server'
+      : REPEAT_SOURCE;
+    const remedy = rival ? this.advice.describeRival(rival) : ifNone;
     throw new CommandError(
       `no board has begun a restore with the id ${id}`,
       ExitCode.conflict,
@@ -179,6 +190,10 @@ export class ManagedRestore {
     const plan = readPlan(this.config.dataDir);
     if (plan !== null) return plan.origin.previousIds[0] ?? null;
     return unlessUnreadable(() => peekEnsembleId(new OsDisk(), this.config));
+  }
+
+  private get advice(): RestoreAdvice {
+    return new RestoreAdvice(this.config, this.known);
   }
 
   /** The latest first. */
@@ -237,11 +252,13 @@ export class ManagedRestore {
       print(
         '',
         `The server is stopped. Now run this on ${names.join(', ')}:`,
-        `  ${this.joinCommand(note.id, config.sid)}`,
+        `  ${this.advice.joinCommand(note.id, config.sid)}`,
         '',
       );
+    const advise = (responses: Responses) =>
+      this.advice.forSource(note.id, responses, ownId !== null);
     let lastEpoch = readFormerData(config).epoch;
-    const outcome = await this.awaitQuiet<string | number[]>((responses, isOver) => {
+    const outcome = await this.awaitQuiet<string | number[]>(advise, (responses, isOver) => {
       const rival = this.findSameBackup(responses, note.previousIds, backup);
       if (rival?.ensembleId) return { result: rival.ensembleId };
       lastEpoch = Math.max(lastEpoch, ...responses.survivors.map(({ epoch }) => epoch));
@@ -280,7 +297,8 @@ export class ManagedRestore {
     const { config, known, ownIds } = this;
     const own = this.readOwn();
     const formerEpoch = readFormerData(config).epoch;
-    const plan = await this.awaitQuiet<RecoveryPlan>((responses, isOver) => {
+    const advise = (responses: Responses) => this.advice.forFollower(id, responses, ownIds);
+    const plan = await this.awaitQuiet<RecoveryPlan>(advise, (responses, isOver) => {
       const { survivors, outsiders } = responses;
       const restored = [...survivors, ...outsiders].filter((it) => it.ensembleId === id);
       const hasServed = restored.some((it) => !it.recovery?.isPending);
@@ -320,6 +338,7 @@ export class ManagedRestore {
    * obstacle for as long as a client may hold a lock. `pending` does not restart that time.
    */
   private awaitQuiet<T>(
+    advise: (responses: Responses) => string[],
     inspect: (
       responses: Responses,
       isOver: boolean,
@@ -330,14 +349,13 @@ export class ManagedRestore {
       let quietMs = Number.POSITIVE_INFINITY;
       for (; ; await delay(SURVEY_INTERVAL_MS)) {
         const isOver = performance.now() >= quietMs + this.holdMs;
-        const { result, obstacle, pending } = inspect(await this.survey(), isOver);
+        const responses = await this.survey();
+        const { result, obstacle, pending } = inspect(responses, isOver);
         if (result !== undefined) return result;
         const nowMs = performance.now();
         quietMs = obstacle === undefined ? Math.min(quietMs, nowMs) : Number.POSITIVE_INFINITY;
         const reason = obstacle ?? pending;
-        if (reason !== undefined && nowMs > deadlineMs)
-          throw new CommandError(reason, ExitCode.unreachable, UNCHANGED);
-        if (reason !== undefined) this.printOnce(`Waiting, because ${reason}.`);
+        if (reason !== undefined) this.reportWait(reason, advise(responses), deadlineMs, UNCHANGED);
         else if (quietMs === nowMs) print(describeHold(this.holdMs));
       }
     });
@@ -365,7 +383,7 @@ export class ManagedRestore {
         if (absent.length > 0)
           print(
             `If you have not done so yet, run this on the board of ${formatServers(absent)}:`,
-            `  ${this.joinCommand(own.ensembleId, sid)}`,
+            `  ${this.advice.joinCommand(own.ensembleId, sid)}`,
           );
         return null;
       }
@@ -378,12 +396,22 @@ export class ManagedRestore {
         founders.length > 0
           ? `the restore is not finished on ${formatServers(founders)}`
           : 'this server is not serving yet';
-      if (performance.now() > deadlineMs) {
-        const remedy = 'This board is restored. Finish the others, and see picket status';
-        throw new CommandError(reason, ExitCode.unreachable, remedy);
-      }
-      if (founders.length > 0) this.printOnce(`Waiting, because ${reason}.`);
+      const advice = this.advice.forRestored(own, founders.length > 0 ? founders : absent);
+      this.reportWait(reason, advice, deadlineMs, 'This board is restored');
     }
+  }
+
+  /** Throws after the deadline. `state` describes how that leaves the board. */
+  private reportWait(reason: string, advice: string[], deadlineMs: number, state: string): void {
+    const nowMs = performance.now();
+    if (nowMs > deadlineMs) {
+      const lines = [`${reason}. ${state}.`, ...advice];
+      throw CommandError.multiline(lines.join('\n'), ExitCode.unreachable);
+    }
+    const line = `Waiting, because ${reason}.`;
+    this.printOnce(line);
+    if (nowMs - (this.printedAtMs.get(line) ?? nowMs) < ADVICE_DELAY_MS) return;
+    for (const it of advice) this.printOnce(it);
   }
 
   /** Also reports a restore of another backup, which only the operator can choose or discard. */
@@ -396,28 +424,11 @@ export class ManagedRestore {
     const other = rivals.find((it) => !startsAt(it, zxid));
     if (other !== undefined) {
       const problem = `server ${other.sid} has been given other data than this backup`;
-      const remedy = `To take its data, run here: ${this.joinCommand(other.ensembleId, other.sid)}`;
+      const remedy = this.advice.describeRival(other);
       if (other.hasLeader) throw new CommandError(problem, ExitCode.conflict, remedy);
       this.printOnce(`Warning: ${problem}. Press Ctrl-C on one of the two boards. ${remedy}`);
     }
     return rivals.find((it) => startsAt(it, zxid));
-  }
-
-  /** A board that has lost its data may not find the source in its outdated zoo.cfg. */
-  private joinCommand(id: string | null, sid: number): string {
-    const { file, installation, clientPort, secureClientPort } = this.config;
-    const line = this.known.servers.find((it) => it.sid === sid);
-    const address =
-      line &&
-      (clientPort === 0 ? { ...line, port: secureClientPort } : clientAddressOf(line, clientPort));
-    return [
-      `sudo picket restore --manage-services --join ${id}`,
-      ...(installation === 'init' && address
-        ? [`--server ${shellQuote(formatHostPort(address))}`]
-        : []),
-      '--yes',
-      ...(file === CONFIG_DEFAULT ? [] : ['--config FILE']),
-    ].join(' ');
   }
 
   /** Before the data goes, so that a repeated command still finds the members. */
@@ -435,7 +446,8 @@ export class ManagedRestore {
   }
 
   private printOnce(line: string): void {
-    if (!this.printed.has(line)) print(line);
-    this.printed.add(line);
+    if (this.printedAtMs.has(line)) return;
+    print(line);
+    this.printedAtMs.set(line, performance.now());
   }
 }

@@ -34,6 +34,7 @@ import { replaceFileSync } from '../../log/replace-file.ts';
 import {
   describeHold,
   lockHoldMs,
+  refuseEarlierCommand,
   startOwnServer,
   stopOwnServer,
   whileLocked,
@@ -294,6 +295,7 @@ function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
     return String(sid);
   };
   const { config } = loadConfigFile(file, { readText });
+  refuseEarlierCommand(config);
   if (sid === undefined || sid === config.sid) return config;
   const idFile = path.join(config.dataDir, MY_ID_FILE_NAME);
   const problem = `${idFile} contains ${config.sid}, not ${sid}`;

@@ -2,7 +2,7 @@
  * Remembers the ensemble id of an unfinished `picket restore --manage-services`, because the other
  * boards wait for that id. Servers ignore the file.
  */
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { ENSEMBLE_ID_DIGITS, isEnsembleIdText } from '../../core/zab/identity.ts';
@@ -15,6 +15,7 @@ import {
 } from '../../replica/state-file.ts';
 
 const NAME = 'picket.restore';
+const CHECK_DIGITS = 4;
 
 export interface RestoreNote {
   readonly id: string;
@@ -34,7 +35,7 @@ export function writeNote(
   dataDir: string,
   backup: string,
   ids: readonly string[],
-  id = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex'),
+  id = withCheckDigits(randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex')),
 ): RestoreNote {
   const previousIds = [...new Set(ids)];
   const lines = [`id=${id}`, `backup=${backup}`, `previousIds=${previousIds.join()}`];
@@ -49,4 +50,14 @@ export function writeNote(
 
 export function removeNote(dataDir: string): void {
   fs.rmSync(path.join(dataDir, NAME), { force: true });
+}
+
+/** The other boards stop their servers before any server can confirm the id. */
+export function hasCheckDigits(id: string): boolean {
+  return id === withCheckDigits(id);
+}
+
+function withCheckDigits(id: string): string {
+  const head = id.slice(0, -CHECK_DIGITS);
+  return head + createHash('sha256').update(head).digest('hex').slice(0, CHECK_DIGITS);
 }

@@ -28,6 +28,7 @@ import { isWritable, writeEdit } from '../../management/board/config-editor.ts';
 import {
   describeHold,
   lockHoldMs,
+  refuseEarlierCommand,
   SURVEY_INTERVAL_MS,
   startOwnServer,
   stopOwnServer,
@@ -81,6 +82,7 @@ type Recovery = Extract<Decision, { kind: 'recover' }>;
 export function runRecover(file: string, options: RecoverOptions): Promise<number> {
   return runTool('recover', async () => {
     const { config } = loadConfigFile(file);
+    refuseEarlierCommand(config);
     const start = predictStart(config);
     // These files hide the real members, so the survey could miss a running ensemble.
     const hidesMembers =

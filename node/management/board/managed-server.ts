@@ -1,13 +1,32 @@
 /** What `--manage-services` does to this board's server. Other units, such as timers, stay. */
 import fs from 'node:fs';
+import process from 'node:process';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { lockDirectories } from '../../log/lock/lock-file.ts';
+import { readOrEmpty } from '../../formats/optional-files.ts';
+import { lockDirectories, lockOwner } from '../../log/lock/lock-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../command/command-error.ts';
 import { findLocalServer } from './local-server.ts';
 import { type Board, resumeServer, stopServer } from './services.ts';
 import { SERVER_UNIT } from './systemd.ts';
 
 export const SURVEY_INTERVAL_MS = 500;
+
+/** A command outlives a cut SSH session until the board notices, which can take hours. */
+export function refuseEarlierCommand({ dataDir }: PeerConfig): void {
+  const pid = lockOwner(dataDir);
+  if (typeof pid !== 'number') return;
+  const [, name] = /\0(restore|recover)\0/.exec(readOrEmpty(`/proc/${pid}/cmdline`)) ?? [];
+  if (name === undefined) return;
+  // Both commands are safe to interrupt, and no other signal ends one after Ctrl-Z.
+  const kill = `${process.getuid?.() === 0 ? 'sudo ' : ''}kill -KILL ${pid}`;
+  throw new CommandError(
+    `an earlier ${name} command is still running on this board, as process ${pid}`,
+    ExitCode.dataDirInUse,
+    `Let it finish, or end it before you repeat this command: ${kill}`,
+  );
+}
 
 export function stopOwnServer(config: PeerConfig): Promise<void> {
   return stopServer(findBoard(config), [SERVER_UNIT]);

@@ -10,7 +10,7 @@ import {
   type SetupBoard,
   threeBoards,
 } from '../../helpers/commands/setup-board.ts';
-import { killAll } from '../../helpers/system/processes.ts';
+import { killAll, Program } from '../../helpers/system/processes.ts';
 
 /** The session timeout and `syncLimit`. */
 const HOLD_MS = 2000;
@@ -46,6 +46,37 @@ describe('--manage-services on boards that have joined', () => {
     for (const systemd of systemds.values()) systemd.kill();
     await killAll();
   });
+
+  /** Runs `check` while a restore waits for the other boards, and then gives that restore up. */
+  async function whileWaiting(check: (printed: string, source: Program) => Promise<void>) {
+    const source = b.start(restoreOn(b));
+    try {
+      const [, printed = ''] = await source.waitFor(PRINTED);
+      await source.waitFor(/Waiting, because/);
+      await check(printed, source);
+    } finally {
+      await source.stop();
+      for (const board of [b, c])
+        await new Program('systemctl', ['start', 'picket'], board.options).awaitSuccess();
+      await awaitStatus(a, /^Healthy/);
+    }
+  }
+
+  it('stops no server for a mistyped id', () =>
+    whileWaiting(async (printed) => {
+      const pid = pidOf(c);
+      const mistyped = printed.replace(/(?<=--join \w{15})\w/, (it) => (it === '0' ? '1' : '0'));
+      await c.refuses(`${mistyped} --wait 0`, 40, /mistyped/);
+      assert.equal(pidOf(c), pid);
+    }));
+
+  it('says how to end the command of a cut SSH session', () =>
+    whileWaiting(async (_, source) => {
+      const { output } = await b.run(restoreOn(b));
+      const [kill] = new RegExp(`kill .* ${source.pid}$`, 'm').exec(output) ?? assert.fail(output);
+      await new Program('sh', ['-c', kill]).awaitSuccess();
+      await source.exited;
+    }));
 
   it('restores a board whose file is outdated, and keeps ids, secrets and units', async () => {
     const identities = [a, b, c].map(identityOf);
