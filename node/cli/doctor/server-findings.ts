@@ -4,12 +4,13 @@ import { hostLockName } from '../../../firmware-host/host/host-lock.ts';
 import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
-import { upgradeRemedy } from '../../config/remedies.ts';
+import { boardCommand, upgradeRemedy } from '../../config/remedies.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { softwareOf } from '../../ensemble/query-server.ts';
-import { readOrEmpty } from '../../formats/optional-files.ts';
+import { attempt, readOrEmpty } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
+import { describeReplacement, wasNeverSetUp } from '../../management/board/new-card.ts';
 import { describeProcess, findServerOn } from '../../management/board/processes.ts';
 import { listLocalPorts } from '../../management/checks/port-findings.ts';
 import { boardOf, type Survey, viewOf } from '../../management/members/survey.ts';
@@ -28,6 +29,12 @@ const EXITED = '1';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
   const { config, sid, process, unit } = local;
+  if (unit?.get('UnitFileState') === 'disabled' && attempt(() => wasNeverSetUp(local))) {
+    const init = `to start a new ensemble, run: ${boardCommand(config, 'init')}`;
+    const remedy = [init, ...describeReplacement(config)].join('; ');
+    yield finding('error', 'not-running', 'this board was never set up', remedy);
+    return;
+  }
   if (unit !== undefined && ['disabled', 'masked'].includes(unit.get('UnitFileState') ?? '')) {
     const text = 'the picket service is not enabled, so it does not start at boot';
     yield finding('warning', 'not-enabled', text, 'sudo systemctl enable picket');

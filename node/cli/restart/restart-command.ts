@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { boardCommand } from '../../config/remedies.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
-import { describeReplacement } from '../../management/board/new-card.ts';
+import { describeReplacement, wasNeverSetUp } from '../../management/board/new-card.ts';
 import { describeUnfinished } from '../../management/board/undo-file.ts';
 import { askYesOrNo } from '../../management/command/ask.ts';
 import { CommandError } from '../../management/command/command-error.ts';
@@ -34,8 +34,8 @@ export function runRestart(file: string, options: RestartOptions): Promise<numbe
 }
 
 /** Scripts may start a standalone server this way, so without a terminal this only warns. */
-async function confirmFirstStart({ config, hasData, server }: LocalBoard): Promise<void> {
-  if (config.servers.length > 0 || config.hasLeft || hasData || server.isRunning) return;
+async function confirmFirstStart({ config, server }: LocalBoard): Promise<void> {
+  if (!wasNeverSetUp(server)) return;
   warn('this board was never set up, so its server would serve an empty tree alone');
   print(
     `To start a new ensemble, run: ${boardCommand(config, 'init')}`,

@@ -10,6 +10,7 @@ import { ApacheDataInUseError, ApacheDataMissingError } from '../../apache/error
 import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { formatDifferences } from '../../config/jvm/flag-warnings.ts';
+import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { memberLines } from '../../config/members-in-force.ts';
 import { readMyId } from '../../config/my-id.ts';
 import { SID_RANGE } from '../../config/sid.ts';
@@ -22,6 +23,7 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import { formatZxid } from '../../core/zxid.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { type DataDirs, MY_ID_FILE_NAME } from '../../log/layout.ts';
+import { refuseMemberAddress } from '../../management/board/new-card.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
@@ -70,13 +72,21 @@ export function runImport(location: string, options: ImportOptions): Promise<num
     progress.clear();
     if (typeof sid === 'string') throw new CommandError(printable(sid));
     for (const warning of restored.warnings) warn(warning);
+    const config = findTargetConfig(options.to, directories.dataDir);
+    if (isBackup && config !== undefined) await refuseServingAlone(config, restored);
     await writePicketData(directories, sid, restored.tree, restored);
     process.stdout.write(`${formatReport(restored, directories, sid, isBackup)}\n`);
-    const config = findTargetConfig(options.to, directories.dataDir);
     const source = !isBackup && isFile(location) ? location : undefined;
     if (!isBackup) for (const it of formatDifferences(config ?? source ?? '', source)) warn(it);
     return ExitCode.ok;
   });
+}
+
+async function refuseServingAlone(file: string, { tree }: RestoredTree): Promise<void> {
+  const { config } = readConfig(readConfigText(file), { file });
+  if (config.servers.length > 1) return;
+  const text = Buffer.from(tree.get(CONFIG_PATH)?.data ?? []).toString();
+  await refuseMemberAddress(config, parseConfiguration(text)?.servers ?? []);
 }
 
 type ReadOptions = Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>;

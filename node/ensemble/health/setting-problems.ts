@@ -1,7 +1,7 @@
 /** Compares the servers' settings, users, keys and versions. */
 import { type Finding, type Findings, finding } from '../../admin/health/finding.ts';
 import { NOT_SET, SET } from '../../config/config-text.ts';
-import { isMembershipKey } from '../../config/membership.ts';
+import { hasTrait } from '../../config/keys/key-traits.ts';
 import {
   boardCommand,
   playbookCommand,
@@ -21,7 +21,6 @@ import {
   siteOf,
   type Values,
 } from './reports.ts';
-import { hasTrait } from '../../config/keys/key-traits.ts';
 
 const SCHEMES_KEY = 'enforce.auth.schemes';
 const USERS_KEY = 'picket.sasl.jaasFile';

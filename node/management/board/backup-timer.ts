@@ -2,6 +2,7 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
+import { playbookCommand } from '../../config/remedies.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
@@ -61,7 +62,10 @@ export function planSettings(
     throw refuse(`${directory} is read-only for the timer; use a directory below /mnt`);
   const old = hasDefaultSettings() ? '' : (readTextIfExists(BACKUP_SETTINGS) ?? '');
   if (old.startsWith('# Written by the Ansible collection'))
-    throw refuse('the playbooks manage the timer; set picket_backup_timer_dir');
+    throw refuse(
+      'the playbooks manage the timer; set picket_backup_timer_dir in the inventory, and run: ' +
+        playbookCommand('site'),
+    );
   const isDefault = directory === DEFAULT_DIRECTORY && keep === DEFAULT_KEEP && allowsSameDisk;
   if (isDefault && old === '') return DEFAULT_SETTINGS;
   const added = [

@@ -8,16 +8,24 @@ import { boardCommand, playbookCommand } from '../../config/remedies.ts';
 import { clientAddressOf, isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { systemResolver } from '../../net/names.ts';
+import { listDataFiles } from '../../offline/set-aside.ts';
 import { readLocalState } from '../../offline/start-prediction.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
+import type { LocalServer } from './local-server.ts';
 
 type Member = Parameters<typeof clientAddressOf>[0];
 
+export function wasNeverSetUp({ config, isRunning }: LocalServer): boolean {
+  const files = [journalDirectoryOf(config), snapshotDirectoryOf(config)].flatMap(listDataFiles);
+  return config.servers.length === 0 && !config.hasLeft && !isRunning && files.length === 0;
+}
+
 /** A new card cannot tell how its ensemble was installed. */
 export function describeReplacement(config: PeerConfig): string[] {
-  const join = boardCommand(config, 'join --replace INVITATION');
+  const join = boardCommand(config, 'join --replace HOST/SECRET');
   const site = playbookCommand('site');
   if (config.installation === 'ansible')
     return [`To make it a member, list all boards in the inventory, and run: ${site}`];

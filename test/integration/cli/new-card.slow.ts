@@ -11,7 +11,7 @@ import { form, SetupBoard, threeBoards } from '../../helpers/commands/setup-boar
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const SETTINGS = ['tickTime=200', 'initLimit=50', 'syncLimit=25', 'maxSessionTimeout=4000'];
-const REFUSAL = /would serve alone.* join --replace INVITATION/s;
+const REFUSAL = /would serve alone.* join --replace HOST/s;
 
 describe('the new card of a member', () => {
   let a: SetupBoard, b: SetupBoard, card: SetupBoard;
@@ -70,7 +70,7 @@ describe('the new card of a member', () => {
     const [, leave = ''] = /aside: (.*)$/m.exec(refusal.output) ?? assert.fail(refusal.output);
     await new Program('sh', ['-c', leave], card.options).awaitSuccess();
     const [, printed = ''] = /and here: (.*)$/m.exec(warning) ?? assert.fail(warning);
-    const line = printed.replace('INVITATION', `${join.split(' ')[1]} --address ${card.address}`);
+    const line = printed.replace('HOST/SECRET', `${join.split(' ')[1]} --address ${card.address}`);
     await new Program('sh', ['-c', line], card.options).awaitSuccess();
     await card.assertHas('/kept');
   });
