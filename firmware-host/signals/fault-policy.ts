@@ -228,13 +228,13 @@ function textOf(reading: Reading | undefined): string {
 }
 
 function createFinding(row: FaultRow, sinceMs: number, text: string): Finding {
-  const { signal, action, asksFirst, holdsSnapshots } = row;
+  const { signal, action, asksFirst } = row;
   const reason = row.formatReason(text);
-  return { signal, action, asksFirst, holdsSnapshots, reason, sinceMs, isBadNow: true };
+  return { signal, action, asksFirst, reason, sinceMs, isBadNow: true };
 }
 
 function createAlarmFinding({ reason }: UpsAlarm, sinceMs: number): Finding {
-  const effect = { action: 'halt', asksFirst: false, holdsSnapshots: false } as const;
+  const effect = { action: 'halt', asksFirst: false } as const;
   return { signal: 'battery', ...effect, reason, sinceMs, isBadNow: true };
 }
 
@@ -249,7 +249,6 @@ function mergeFindings(findings: readonly Finding[]): Finding[] {
     bySignal.set(finding.signal, {
       ...moreSevere,
       ...(endsInMs === Infinity ? {} : { endsInMs }),
-      holdsSnapshots: finding.holdsSnapshots || other.holdsSnapshots,
       sinceMs: Math.min(finding.sinceMs, other.sinceMs),
     });
   }

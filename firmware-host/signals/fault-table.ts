@@ -46,8 +46,6 @@ interface Rule {
   readonly action: FaultAction;
   /** The server asks the leader for permission before it halts. */
   readonly asksFirst?: true;
-  /** Snapshots are postponed while the finding (a confirmed fault; see signal.ts) lasts. */
-  readonly holdsSnapshots?: true;
   /**
    * The rule triggers when the signal has been bad for a total of `bad` seconds within `window`.
    * The finding clears when the signal has been good for `good` seconds.
@@ -75,7 +73,6 @@ const RULES: readonly Rule[] = [
   {
     signal: 'heat',
     action: 'degrade',
-    holdsSnapshots: true,
     seconds: { bad: 10, window: 20, good: 30 },
     reason: (text, limit) => `the processor was at ${text}, over its limit of ${limit}`,
   },
@@ -84,7 +81,6 @@ const RULES: readonly Rule[] = [
     offset: 5,
     action: 'halt',
     asksFirst: true,
-    holdsSnapshots: true,
     seconds: { bad: 60, window: 120, good: 60 },
     reason: (text, limit) => `the processor was at ${text}, and stayed over ${limit} for too long`,
   },
@@ -93,14 +89,12 @@ const RULES: readonly Rule[] = [
     usesCriticalTrip: true,
     offset: -5,
     action: 'halt',
-    holdsSnapshots: true,
     seconds: { bad: 2, window: 10, good: 60 },
     reason: (text) => `the processor was at ${text}, close to the board's thermal shutdown`,
   },
   {
     signal: 'voltage',
     action: 'degrade',
-    holdsSnapshots: true,
     seconds: { bad: 3, window: 300, good: 300 },
     reason: () => "the board's voltage was low",
   },
@@ -108,14 +102,12 @@ const RULES: readonly Rule[] = [
     signal: 'voltage',
     action: 'halt',
     asksFirst: true,
-    holdsSnapshots: true,
     seconds: { bad: 10, window: 600, good: 300 },
     reason: () => "the board's voltage was repeatedly low",
   },
   {
     signal: 'inputVoltage',
     action: 'degrade',
-    holdsSnapshots: true,
     seconds: { bad: 20, window: 300, good: 300 },
     reason: (text, limit) => `the input voltage was ${text}, below its limit of ${limit}`,
   },
@@ -123,7 +115,6 @@ const RULES: readonly Rule[] = [
     signal: 'inputVoltage',
     action: 'halt',
     asksFirst: true,
-    holdsSnapshots: true,
     seconds: { bad: 60, window: 600, good: 300 },
     reason: (text, limit) => `the input voltage was ${text}, and repeatedly below ${limit}`,
   },
@@ -209,7 +200,6 @@ export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action' | 
   /** For display: `80 °C`, `low`. */
   readonly limitText: string;
   readonly asksFirst: boolean;
-  readonly holdsSnapshots: boolean;
   readonly formatReason: (text: string) => string;
   /** The reason once the reading is within the limit again; absent if `formatReason` still fits. */
   readonly formatRecovered: ((text: string) => string) | undefined;
@@ -252,7 +242,6 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
       limitText,
       action,
       asksFirst: action === 'halt' && rule.asksFirst === true,
-      holdsSnapshots: rule.holdsSnapshots === true,
       formatReason: (text) => rule.reason(text, limitText),
       formatRecovered: RECOVERED_REASONS[signal],
     });

@@ -11,15 +11,11 @@ export function formatPolicyRow(row: FaultRow): string[] {
 }
 
 /** Describes the action as a verb phrase whose subject is the server: `transfers leadership`. */
-export function formatAction(
-  finding: Pick<Finding, 'action' | 'asksFirst' | 'holdsSnapshots'>,
-): string {
-  const { action, asksFirst, holdsSnapshots } = finding;
+export function formatAction({ action, asksFirst }: Pick<Finding, 'action' | 'asksFirst'>): string {
   if (action === 'halt') {
     return asksFirst ? 'halts if the others can tolerate another failure' : 'halts';
   }
-  const text = action === 'observe' ? 'only logs the fault' : 'transfers leadership';
-  return holdsSnapshots ? `${text}, holds snapshots` : text;
+  return action === 'observe' ? 'only logs the fault' : 'transfers leadership';
 }
 
 function formatInterval(ms: number): string {

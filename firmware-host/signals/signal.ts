@@ -69,8 +69,6 @@ export interface Finding {
    * The name is a key in the output of `picket board --json`.
    */
   readonly asksFirst: boolean;
-  /** Snapshots are postponed, because writing one would make the fault worse. */
-  readonly holdsSnapshots: boolean;
   /** A sentence without a final period: `the processor was at 86 °C, over its limit of 80 °C`. */
   readonly reason: string;
   /** When it started, on the monotonic clock. */

@@ -1,8 +1,7 @@
 /**
- * Rate-limits and suspends (holds) snapshots. A snapshot is never urgent: it delays the journal's
- * flushes, and it adds load to a board that is overheating or has low voltage. A hold aborts the
- * current snapshot instead of pausing it, because a paused tree walk would accumulate a copy of
- * every znode written meanwhile.
+ * Rate-limits snapshots, because they delay the journal's flushes, and suspends (holds) them during
+ * a shutdown or a copy from the leader. A hold aborts the current snapshot instead of pausing it,
+ * because a paused tree walk would accumulate a copy of every znode written meanwhile.
  */
 import type { Timers } from '../core/clock.ts';
 

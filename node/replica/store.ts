@@ -243,10 +243,6 @@ export class Store {
     return !this.isSnapshotting && !this.isClosed && !this.throttle.isHeld;
   }
 
-  get areSnapshotsHeld(): boolean {
-    return this.throttle.isHeld;
-  }
-
   /** Suspends regular snapshots until the returned function is called. None may be in progress. */
   lockSnapshots(): () => void {
     this.isSnapshotting = true;
@@ -282,15 +278,6 @@ export class Store {
       this.pendingRecords -= 1;
       done();
     });
-  }
-
-  /** Aborts and suspends snapshots until `releaseSnapshots` is called with the same `reason`. */
-  holdSnapshots(reason: string): void {
-    this.throttle.hold(reason);
-  }
-
-  releaseSnapshots(reason: string): void {
-    this.throttle.release(reason);
   }
 
   /** Whether disk space is low. Only a snapshot frees space, as it lets old segments be purged. */

@@ -129,16 +129,13 @@ export class PeerWiring {
   }
 
   newBoardMonitor(): BoardMonitor {
-    const { options, runtime, internals } = this;
+    const { options, runtime } = this;
     return new BoardMonitor({
       config: options.config,
       source: options.board ?? null,
       faults: options.faults,
       rejoinTimeouts: options.rejoinTimeouts ?? REJOIN_TIMEOUTS,
       server: runtime,
-      get store() {
-        return internals.store();
-      },
       boards: runtime.boards,
       clock: options.boardClock ?? options.clock,
       log: options.log,

@@ -1,6 +1,7 @@
 /** Ties the fault history to the server's lifetime, and decides when it may be written. */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { SignalName } from '../../firmware-host/signals/signal.ts';
 import type { EventLog } from '../admin/events/event-log.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Clock } from '../core/clock.ts';
@@ -13,6 +14,8 @@ import type { Shutdown } from './shutdown.ts';
 
 /** How long a shutdown waits for the fault history to be written. */
 const HISTORY_TIMEOUT_MS = 2000;
+/** The board may lose power in the middle of a write, and the history is not worth that risk. */
+const UNSAFE_SIGNALS: readonly SignalName[] = ['heat', 'voltage', 'inputVoltage'];
 
 export interface HistoryContext {
   readonly config: PeerConfig;
@@ -43,7 +46,8 @@ export function openHistory(
 }
 
 export function mayWriteHistory(runtime: PeerRuntime): boolean {
-  return runtime.role !== 'looking' && !runtime.monitor.holdsSnapshots;
+  const isUnsafe = runtime.monitor.state?.findings.some((it) => UNSAFE_SIGNALS.includes(it.signal));
+  return runtime.role !== 'looking' && !isUnsafe;
 }
 
 export async function writeFinalHistory(history: FaultHistory): Promise<void> {

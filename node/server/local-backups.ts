@@ -3,11 +3,7 @@
  * can open that socket can also read the data files.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import {
-  BACKUP_IN_PROGRESS,
-  BackupStream,
-  boardRefusalReason,
-} from '../admin/commands/backup-stream.ts';
+import { BACKUP_IN_PROGRESS, BackupStream } from '../admin/commands/backup-stream.ts';
 import type { Log } from '../core/log-sink.ts';
 import { formatZxid } from '../core/zxid.ts';
 import { BACKUP_PIECE_BYTES, type BackupReply } from '../net/local/backup-messages.ts';
@@ -48,7 +44,7 @@ export class LocalBackups {
     // Require a quorum, because in read-only mode the tree may be arbitrarily old.
     if (!this.runtime.peer.isServing) return 'This server is not in a quorum; see picket status';
     if (this.runtime.peer.isLagging) return 'This server is catching up; see picket status';
-    return this.isSending ? BACKUP_IN_PROGRESS : boardRefusalReason(this.runtime);
+    return this.isSending ? BACKUP_IN_PROGRESS : null;
   }
 
   private async send(link: LocalLink): Promise<void> {

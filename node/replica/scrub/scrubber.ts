@@ -286,7 +286,7 @@ export class Scrubber {
       for (const file of smallFiles)
         yield* this.write((done) => file.rewrite(() => this.isStopped, done));
       yield* this.checkSmallFiles(smallFiles);
-      const context = { ...this.options, files: this.files, wait: () => this.wait() };
+      const context = { ...this.options, files: this.files, wait: () => sleep(clock, WAIT_MS) };
       for (let i = 0; i < REWRITES_MAX && this.damagedFiles.length > 0; i += 1) {
         if (!(yield* rewrite(context))) break;
       }
@@ -316,12 +316,6 @@ export class Scrubber {
       return 'a data directory is empty or missing; check that its disk is mounted';
     }
     return readRepairCount(disk, config) >= REPAIRS_MAX ? TOO_MANY_REPAIRS : null;
-  }
-
-  private *wait(): Task {
-    const { clock, store } = this.options;
-    yield* sleep(clock, WAIT_MS);
-    this.setObstacle(store.areSnapshotsHeld ? 'heat or low voltage postpones the repair' : '');
   }
 
   private *countRepair(): Task {

@@ -1,9 +1,8 @@
 /**
- * Acts on the board's signals. Heat and undervoltage pause snapshots, because writing one draws
- * power and generates heat, and unlike a transaction it can wait. A degraded board transfers
- * leadership. On a severe fault, the server sends a dying gasp and halts; unless the fault is
- * urgent, it first waits until the others can tolerate another failure. After such a halt, the next
- * start waits for the board to recover.
+ * Acts on the board's signals. A degraded board transfers leadership, but does all its other work,
+ * because a fault may last for months. On a severe fault, the server sends a dying gasp and halts;
+ * unless the fault is urgent, it first waits until the others can tolerate another failure. After
+ * such a halt, the next start waits for the board to recover.
  */
 import { SENSOR_POLL_MS } from '../../../firmware-host/signals/board.ts';
 import type {
@@ -22,7 +21,6 @@ import type { Log } from '../../core/log-sink.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { Role } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
-import type { Store } from '../../replica/store.ts';
 import type { BoardReports } from './board-reports.ts';
 import type { FaultCause, FaultStore } from './fault-store.ts';
 import {
@@ -43,7 +41,6 @@ const TRANSFER_RETRY_MS = 30_000;
 const SHARED_FAULT_WINDOW_MS = 3000;
 const UNSAFE_REASON = 'the others could not tolerate another failure';
 const DAMAGE_REASON = 'it would not return from a halt, because its data is damaged';
-const SNAPSHOT_HOLD_REASON = 'the board is hot or its voltage is low';
 
 export interface BoardSource {
   poll(): Promise<BoardState>;
@@ -72,7 +69,6 @@ export interface BoardMonitorOptions {
   readonly faults?: FaultStore | undefined;
   readonly rejoinTimeouts: RejoinTimeouts;
   readonly server: MonitoredServer;
-  readonly store: Pick<Store, 'holdSnapshots' | 'releaseSnapshots' | 'isLowOnSpace'>;
   readonly boards: Pick<BoardReports, 'setLocalState' | 'hasHealthyCandidate' | 'rejoinWait'>;
   readonly clock: Clock;
   readonly log: Log;
@@ -80,7 +76,6 @@ export interface BoardMonitorOptions {
 
 export class BoardMonitor {
   state: BoardState | null = null;
-  holdsSnapshots = false;
   private readonly options: BoardMonitorOptions;
   private readonly actions = new Map<SignalName, FaultAction>();
   private lostSignals: readonly SignalName[] = [];
@@ -198,16 +193,15 @@ export class BoardMonitor {
     const isMonitored = signals.some(
       (signal) => (this.state?.readings.get(signal)?.state ?? 'unsupported') !== 'unsupported',
     );
-    if (isMonitored) yield ['snapshots_held', this.holdsSnapshots ? 1 : 0];
+    // A released metric, which dashboards may still query.
+    if (isMonitored) yield ['snapshots_held', 0];
   }
 
   private applyFindings(state: BoardState): void {
     const { findings, lost = [] } = state;
-    const { server, store, boards, clock } = this.options;
+    const { server, boards, clock } = this.options;
     this.logLosses(lost);
     this.logFindings(findings);
-    const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
-    this.setSnapshotHold(shouldHold && !store.isLowOnSpace);
     // Search all findings, because the most severe finding may be one that has already recovered.
     const urgent = findings.find((it) => it.action === 'halt' && this.haltsImmediately(it));
     if (urgent !== undefined) return server.failStop(urgent.reason, urgent.signal);
@@ -303,19 +297,6 @@ export class BoardMonitor {
       if (!this.lostSignals.includes(signal))
         log.info(`the board signal "${signal}" is monitored again`);
     }
-  }
-
-  private setSnapshotHold(holdsSnapshots: boolean): void {
-    if (holdsSnapshots === this.holdsSnapshots) return;
-    this.holdsSnapshots = holdsSnapshots;
-    const { store, log } = this.options;
-    if (holdsSnapshots) store.holdSnapshots(SNAPSHOT_HOLD_REASON);
-    else store.releaseSnapshots(SNAPSHOT_HOLD_REASON);
-    log.info(
-      holdsSnapshots
-        ? `snapshots are paused while ${SNAPSHOT_HOLD_REASON}`
-        : 'snapshots are resumed',
-    );
   }
 
   private maybeTransferLeadership({ signal, reason }: Finding): void {

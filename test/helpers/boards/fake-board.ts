@@ -37,7 +37,6 @@ export function createFinding(overrides: Partial<Finding> = {}): Finding {
     signal: 'heat',
     action: 'degrade',
     asksFirst: false,
-    holdsSnapshots: false,
     reason: 'the processor is hot',
     sinceMs: 0,
     isBadNow: true,

@@ -60,11 +60,11 @@ describe('a standby', { skip: mountedBoardsSkipReason() ?? false, timeout: 300_0
     board.remove();
   });
 
-  it('reports a sensor that vanishes while hot, and resumes its snapshots', async () => {
+  it('reports a sensor that vanishes while hot, and drops its fault', async () => {
     board.setTemperature(82);
-    await awaitLog('snapshots are paused');
+    await awaitLog('over its limit');
     move('sys/class/thermal/thermal_zone0', 'heat');
-    await awaitLog('snapshots are resumed');
+    await awaitLog('no longer counts as a fault');
     await awaitLog('is not monitored: the sensor has disappeared');
     await awaitStatus(
       /A sensor needs attention.*server 4: the board signal "heat" is not monitored/,

@@ -63,13 +63,13 @@ test('faults outlast a restart, a power cut is inferred, and damage stops nothin
 
 const skip = mountedBoardsSkipReason() ?? false;
 
-test('a stop is not written while heat holds back snapshots', { skip }, async (t) => {
+test('a stop is not written while the board is hot', { skip }, async (t) => {
   const board = new MountedBoard();
   board.setTemperature(82);
   const commandPrefix = (): readonly string[] => board.commandPrefix;
   const ensemble = await PicketEnsemble.start(1, { commandPrefix, env: board.env });
   t.after(() => ensemble.stop().finally(() => board.remove()));
-  await until('the hold', WAIT_MS, () => ensemble.log(1).includes('snapshots are paused'));
+  await until('the fault', WAIT_MS, () => ensemble.log(1).includes('over its limit'));
   await ensemble.kill(1, 'SIGTERM');
   const file = fileOf(ensemble, 1, 'data/fault-history');
   assert.doesNotMatch(fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '', /SIGTERM/);

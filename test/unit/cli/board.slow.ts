@@ -52,7 +52,7 @@ describe('picket board', () => {
     assert.deepEqual(formatBoardReport(hotReport).slice(0, 3), [
       'this Raspberry Pi 4 is degraded:',
       '  the processor was at 83 °C, over its limit of 80 °C',
-      '  if this persists, the server transfers leadership, holds snapshots',
+      '  if this persists, the server transfers leadership',
     ]);
     tree.setTemperature(106);
     assert.equal((await inspect(tree)).health, 'failed');
@@ -163,7 +163,7 @@ describe('the fault policy table', () => {
     assert.deepEqual(table.slice(0, 6), [
       'fault policy for this Raspberry Pi 4:',
       '  signal      limit        for             the server',
-      '  heat        80 °C        10 s in 20 s    transfers leadership, holds snapshots',
+      '  heat        80 °C        10 s in 20 s    transfers leadership',
       '  heat        85 °C        1 min in 2 min  halts if the others can tolerate',
       '                                           another failure',
       '  heat        105 °C       2 s in 10 s     halts',

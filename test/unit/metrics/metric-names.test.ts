@@ -89,11 +89,6 @@ async function boardGauges(): Promise<Pick<ServerView, 'flash' | 'board'>> {
   source.setReading('heat', 50);
   const board = new BoardMonitor({
     source,
-    store: {
-      holdSnapshots: () => undefined,
-      releaseSnapshots: () => undefined,
-      isLowOnSpace: false,
-    },
     boards: { setLocalState: () => undefined, hasHealthyCandidate: () => false, rejoinWait: null },
     clock: new VirtualClock(),
     log,

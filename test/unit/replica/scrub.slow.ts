@@ -213,19 +213,15 @@ for (const outcome of ['commit', 'truncate'] as const) {
   });
 }
 
-test('a rewrite waits for free space, for the end of a snapshot hold, and for a leader', () => {
+test('a rewrite waits for free space and for a leader', () => {
   const server = setUp();
-  const { disk, store, scrubber } = server;
+  const { disk, scrubber } = server;
   FLIPS['a sealed segment'](server);
   disk.isFull = true;
-  store.holdSnapshots('low voltage');
   server.scrub();
   assert.match(scrubber.status.reason, /too little free space/);
   disk.isFull = false;
-  server.run(1000);
-  assert.match(scrubber.status.reason, /low voltage postpones/);
   server.isServing = false;
-  store.releaseSnapshots('low voltage');
   server.run(1000);
   assert.equal(scrubber.status.state, 'repairing');
   server.isServing = true;

@@ -113,30 +113,16 @@ test('a snapshot is taken once enough has been logged, not at startup', () => {
   assert.ok(server.clock.time.nowMs > 0, 'the snapshot was rate-limited');
 });
 
-test('no snapshot starts while any hold is active', () => {
-  const server = new TestServer();
-  server.store.holdSnapshots('the board is at 82 °C');
-  server.store.holdSnapshots('the voltage is low');
-  server.log();
-  server.commit();
-  server.store.releaseSnapshots('the board is at 82 °C');
-  server.commit();
-  assert.deepEqual(server.snapshots, []);
-  server.store.releaseSnapshots('the voltage is low');
-  server.commit();
-  assert.equal(server.snapshots.length, 1);
-});
-
-test('a hold aborts a running snapshot, which is taken again after the release', () => {
+test('a snapshot that an abandoned copy has aborted is taken again', () => {
   const server = new TestServer();
   server.log();
   server.store.snapshotIfDue(server.tree, () => server.tree.lastZxid);
   server.disk.run();
   assert.equal(server.snapshots.length, 1, 'the temporary file exists');
-  server.store.holdSnapshots('the voltage is low');
+  const cancel = server.copy(leaderTree(2));
+  cancel();
   server.run();
   assert.deepEqual(server.snapshots, []);
-  server.store.releaseSnapshots('the voltage is low');
   server.commit();
   assert.match(server.snapshots.join(), /^[0-9a-f]{16}\.snap$/);
 });

@@ -207,10 +207,6 @@ describe('each policy rule', () => {
       immediate.map(({ signal, limit }) => `${signal} ${limit}`),
       [...['heat 105', 'battery 10']],
     );
-    const holdingSignals = new Set(
-      rows.filter((it) => it.holdsSnapshots).map(({ signal }) => signal),
-    );
-    assert.deepEqual([...holdingSignals], ['heat', 'voltage', 'inputVoltage']);
   });
 });
 
@@ -321,7 +317,6 @@ describe('the policy', () => {
       const findings = driver.feed(faultyValues, 600);
       assert.deepEqual(new Set(findings.map(({ action }) => action)), new Set(['observe']));
       assert.equal(findings.length, 5);
-      assert.equal(findings.filter(({ holdsSnapshots }) => holdsSnapshots).length, 2);
     }
   });
 

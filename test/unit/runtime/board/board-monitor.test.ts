@@ -19,7 +19,6 @@ class Fixture {
   readonly clock = new VirtualClock();
   readonly log = new RecordingLog();
   readonly board = new FakeBoardSource();
-  readonly snapshotHolds = new Set<string>();
   readonly halts: string[] = [];
   readonly transfers: string[] = [];
   readonly degradedChanges: boolean[] = [];
@@ -27,13 +26,10 @@ class Fixture {
   isLeading = false;
   readonly faults = new FakeFaultStore();
   hasHealthyCandidate = true;
-  isLowOnSpace = false;
   private hasStarted = false;
   readonly monitor: BoardMonitor;
 
   constructor(isObserver = false) {
-    const { snapshotHolds } = this;
-    const isLowOnSpace = (): boolean => this.isLowOnSpace;
     const isLeading = (): boolean => this.isLeading;
     this.monitor = new BoardMonitor({
       source: this.board,
@@ -42,13 +38,6 @@ class Fixture {
       rejoinTimeouts: REJOIN_TIMEOUTS,
       log: this.log,
       config: { isObserver, faults: DEFAULT_FAULT_RULES },
-      store: {
-        holdSnapshots: (reason) => snapshotHolds.add(reason),
-        releaseSnapshots: (reason) => snapshotHolds.delete(reason),
-        get isLowOnSpace() {
-          return isLowOnSpace();
-        },
-      },
       boards: {
         setLocalState: (state) => {
           this.reported = state;
@@ -132,17 +121,6 @@ describe('the board monitor', () => {
     assert.deepEqual(fixture.degradedChanges, [true, false]);
   });
 
-  it('pauses snapshots for heat and undervoltage while there is free space', async () => {
-    const fixture = new Fixture();
-    await fixture.poll({ holdsSnapshots: true });
-    assert.equal(fixture.snapshotHolds.size, 1);
-    fixture.isLowOnSpace = true;
-    await fixture.poll({ holdsSnapshots: true });
-    assert.equal(fixture.snapshotHolds.size, 0, 'a full disk would halt the server');
-    await fixture.poll({ holdsSnapshots: false });
-    assert.equal(fixture.snapshotHolds.size, 0);
-  });
-
   it('transfers leadership to a healthier board, once in ten minutes per cause', async () => {
     const fixture = new Fixture();
     fixture.isLeading = true;
@@ -224,11 +202,11 @@ describe('the board monitor', () => {
     await fixture.poll(null);
     assert.deepEqual(gauges(), {}, 'a board without sensors has no metrics');
     fixture.board.setReading('heat', 80.5);
-    await fixture.poll({ holdsSnapshots: true });
-    assert.deepEqual(gauges(), { board_temperature_celsius: 80.5, snapshots_held: 1 });
+    await fixture.poll({});
+    assert.deepEqual(gauges(), { board_temperature_celsius: 80.5, snapshots_held: 0 });
     fixture.board.readings.set('heat', { state: 'unknown', why: 'the sensor does not respond' });
-    await fixture.poll({ holdsSnapshots: true });
-    assert.deepEqual(gauges(), { snapshots_held: 1 }, 'a stale temperature is omitted');
+    await fixture.poll({});
+    assert.deepEqual(gauges(), { snapshots_held: 0 }, 'a stale temperature is omitted');
   });
 
   it('stops cleanly, even during a poll', async () => {
