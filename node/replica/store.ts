@@ -25,7 +25,12 @@ import {
 import { valueCrc } from '../log/journal/payload-crc.ts';
 import { type Recovered, recoverJournal } from '../log/journal/recovery.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../log/layout.ts';
-import { isSnapshotDue } from '../log/snapshots/retention.ts';
+import {
+  isSnapshotDue,
+  isSnapshotUrgent,
+  isSpaceLow,
+  type LogSize,
+} from '../log/snapshots/retention.ts';
 import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
 import { writeSnapshot } from '../log/snapshots/snapshot-writer.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
@@ -70,9 +75,6 @@ const CLOSED_ERROR = new SnapshotHeldError('the server is stopping');
 const CANCELED_ERROR = new SnapshotHeldError('the copy was abandoned');
 const COPYING = "the leader's snapshot replaces this tree";
 
-/** Snapshots become urgent when there is only space for this many more segments. */
-const HEADROOM_SEGMENTS = 8;
-
 export class Store {
   private readonly options: StoreOptions;
   readonly journal: Journal;
@@ -88,6 +90,8 @@ export class Store {
   private snapshotBytes: number;
   /** Logged while the last snapshot was being written. It precedes the record, but is not covered. */
   private lagBytes = 0;
+  /** The segment during which the free space was last checked. */
+  private checkedSeq = 0;
   private isSnapshotting = false;
   private isSnapshotRequested: boolean;
   private startedSnapshots = 0;
@@ -216,17 +220,34 @@ export class Store {
     const { writtenBytes, allocatedBytes } = this.journal.sinceSnapshot;
     const uncovered = { writtenBytes: writtenBytes + this.lagBytes, allocatedBytes };
     const isDue = isSnapshotDue(uncovered, this.snapshotBytes, snapshotLogBytesMin);
-    if (!isDue && !this.isSnapshotRequested) return;
+    const isUrgent = this.checkUrgency(tree, uncovered);
+    if (!isDue && !isUrgent && !this.isSnapshotRequested) return;
     this.isSnapshotting = true;
-    this.writeThrottled(tree, (zxid) => {
+    const isSole = isUrgent || this.isLowOnSpace;
+    const onWritten = (zxid: Zxid | null): void => {
       this.isSnapshotting = false;
       if (zxid === null) return;
       this.isSnapshotRequested = false;
       this.lagBytes = Math.max(0, this.journal.sinceSnapshot.writtenBytes - writtenBytes);
       const record: JournalRecord = { type: 'snapshot', zxid, isReset: false };
-      this.log(record, committed(), () => this.journal.purge());
+      this.log(record, committed(), () => this.journal.purge(undefined, isSole ? zxid : 0));
       if (tree.lastZxid > zxid) this.snapshotIfDue(tree, committed);
-    });
+    };
+    this.writeThrottled(tree, onWritten, isSole);
+  }
+
+  /** Checks once per segment, as soon as a snapshot would cover all earlier ones. */
+  private checkUrgency(tree: DataTree, uncovered: LogSize): boolean {
+    const { seq } = this.journal.end;
+    if (seq === this.checkedSeq || tree.lastZxid < this.journal.sealedZxid) return false;
+    this.checkedSeq = seq;
+    const { disk, dataDir, dataLogDir, journal } = this.options;
+    const { segmentBytes } = journal;
+    const snapshotBytes = Math.min(this.snapshotBytes + uncovered.writtenBytes, tree.memoryBytes);
+    const space = { freeBytes: disk.freeBytesSync(dataLogDir), snapshotBytes, segmentBytes };
+    if (!isSnapshotUrgent(uncovered, space)) return false;
+    // A snapshot that does not fit would only halt the server sooner.
+    return disk.freeBytesSync(dataDir) >= snapshotBytes + segmentBytes;
   }
 
   /** Has the end mark written again, as after a write. */
@@ -252,11 +273,12 @@ export class Store {
   }
 
   /** `done` gets null if a hold aborts the snapshot, and does not run after a failure. */
-  writeThrottled(tree: DataTree, done: (zxid: Zxid | null) => void): void {
+  writeThrottled(tree: DataTree, done: (zxid: Zxid | null) => void, isSole = false): void {
     const walk = tree.startWalk();
+    // Writes may outpace the rate limit, and fill the disk before the snapshot can free it.
     const throttle: SnapshotSource['throttle'] = (bytes, next) =>
-      this.throttle.next(bytes, walk.backlog, next);
-    this.writeWalk(walk, { throttle }, (error) => {
+      this.throttle.next(this.isLowOnSpace ? 0 : bytes, walk.backlog, next);
+    this.writeWalk(walk, { throttle, isSole }, (error) => {
       if (this.isClosed) return;
       if (error === null) return done(walk.zxid);
       if (!(error instanceof SnapshotHeldError)) return this.options.onSnapshotFailed(error);
@@ -284,7 +306,7 @@ export class Store {
   get isLowOnSpace(): boolean {
     const { disk, dataDir, dataLogDir, journal } = this.options;
     const freeBytes = Math.min(disk.freeBytesSync(dataDir), disk.freeBytesSync(dataLogDir));
-    return freeBytes < 2 * this.snapshotBytes + HEADROOM_SEGMENTS * journal.segmentBytes;
+    return isSpaceLow({ ...journal, freeBytes, snapshotBytes: this.snapshotBytes });
   }
 
   /** Writes an unthrottled snapshot. `done` runs once it is durable, unless the store is closed. */

@@ -8,11 +8,17 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../firmware-host/signals/flash-wear.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
+import { errorCode } from '../core/system-error.ts';
 import { listOrEmpty, statOf } from '../formats/optional-files.ts';
+import { StorageError } from '../log/errors.ts';
 import { findDeviceNumber, findExistingAncestor } from '../log/file-system.ts';
+import { lastZxidOf } from '../log/journal/fold.ts';
+import { surveyJournal } from '../log/journal/journal-files.ts';
+import { type SegmentBegin, segmentName } from '../log/journal/segment-header.ts';
+import { SPARE_NAME } from '../log/journal/segment-pool.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
-import { snapshotZxid } from '../log/snapshots/snapshot-format.ts';
+import { filterSnapshots, snapshotZxid } from '../log/snapshots/snapshot-format.ts';
 import { RamFile } from '../runtime/board/fault-store.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { HaltError } from '../runtime/halt.ts';
@@ -30,6 +36,8 @@ const SEGMENTS_NEEDED = 3;
 /** The tree may have grown since the last snapshot. */
 const SNAPSHOT_GROWTH = 1.25;
 const INODES_NEEDED = 8;
+/** A start writes its lock files before it may free anything. */
+const LOCK_BYTES = 16 * 1024;
 
 export function fullDiskMarkerOf({ dataDir }: Pick<PeerConfig, 'dataDir'>): RamFile {
   return new RamFile('full', dataDir);
@@ -53,14 +61,18 @@ export function refuseFullDisk(config: SpaceConfig): void {
   );
 }
 
-export function findShortage(config: SpaceConfig): Shortage | null {
+export function findShortage(
+  config: SpaceConfig,
+  fallback = measureFallback(config),
+): Shortage | null {
   const snapshots = snapshotDirectoryOf(config);
   const sizes = listOrEmpty(snapshots)
     .filter((name) => snapshotZxid(name) !== null)
     .map((name) => statOf(path.join(snapshots, name))?.size ?? 0);
   const { segmentBytes } = config.journal;
-  const snapshotBytes = Math.ceil(SNAPSHOT_GROWTH * Math.max(segmentBytes, ...sizes));
-  const journalBytes = SEGMENTS_NEEDED * segmentBytes;
+  const snapshotBytes =
+    Math.ceil(SNAPSHOT_GROWTH * Math.max(segmentBytes, ...sizes)) - fallback.snapshotBytes;
+  const journalBytes = SEGMENTS_NEEDED * segmentBytes - fallback.journalBytes;
   const journal = findExistingAncestor(journalDirectoryOf(config));
   const other = findExistingAncestor(snapshots);
   if (findDeviceNumber(journal) === findDeviceNumber(other))
@@ -68,7 +80,34 @@ export function findShortage(config: SpaceConfig): Shortage | null {
   return inspect(journal, journalBytes) ?? inspect(other, snapshotBytes);
 }
 
-function inspect(directory: string, bytes: number): Shortage | null {
+/** Estimates what a start frees with `removeFallback`. It reads the head of every segment. */
+export function measureFallback(config: SpaceConfig) {
+  const [journal, snapshots] = [journalDirectoryOf(config), snapshotDirectoryOf(config)];
+  const newest = Math.max(-1, ...listOrEmpty(snapshots).map((it) => snapshotZxid(it) ?? -1));
+  const covered = readBegins(journal).filter(({ state }) => lastZxidOf(state) <= newest);
+  const segments = covered.flatMap(({ previous }) => (previous ? segmentName(previous.seq) : []));
+  const spares = listOrEmpty(journal).filter((name) => SPARE_NAME.test(name));
+  const older = filterSnapshots(listOrEmpty(snapshots), (zxid) => zxid < newest);
+  const sizeOf = (directory: string, names: readonly string[]): number =>
+    names.reduce((sum, name) => sum + (statOf(path.join(directory, name))?.size ?? 0), 0);
+  return {
+    journalBytes: sizeOf(journal, [...segments, ...spares]),
+    snapshotBytes: sizeOf(snapshots, older),
+  };
+}
+
+function readBegins(journal: string): SegmentBegin[] {
+  try {
+    return [...surveyJournal(new OsDisk(), journal, null, null).begins.values()];
+  } catch (error) {
+    // The start reports an unreadable journal.
+    if (error instanceof StorageError || errorCode(error) !== '') return [];
+    throw error;
+  }
+}
+
+function inspect(directory: string, neededBytes: number): Shortage | null {
+  const bytes = Math.max(neededBytes, LOCK_BYTES);
   const freeBytes = new OsDisk().freeBytesSync(directory);
   const needs = `${directory} needs ${formatBytes(bytes)}`;
   if (freeBytes < bytes)

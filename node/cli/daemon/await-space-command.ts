@@ -10,7 +10,7 @@ import { lockOwner } from '../../log/lock/lock-file.ts';
 import { runCommand } from '../../management/command/report.ts';
 import { RamFile } from '../../runtime/board/fault-store.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { findShortage, fullDiskMarkerOf } from '../../server/free-space.ts';
+import { findShortage, fullDiskMarkerOf, measureFallback } from '../../server/free-space.ts';
 
 const POLL_MS = 2000;
 /** Testing a quota changes the file system's metadata. */
@@ -23,12 +23,13 @@ export function runAwaitSpace(file: string): Promise<number> {
     const { config } = loadConfigFile(file);
     const marker = fullDiskMarkerOf(config);
     const segments = listSegments(config);
+    const fallback = measureFallback(config);
     const lastRestart = new RamFile('restart', config.dataDir);
     const { dueSeconds, nextBackoffSeconds } = planRestart(lastRestart.read() ?? '', os.uptime());
     let hasReported = false;
     // Other segments mean that someone has restored the data or set it aside.
     while (marker.read() !== null && listSegments(config) === segments) {
-      const shortage = findShortage(config);
+      const shortage = findShortage(config, fallback);
       if (
         shortage === null &&
         os.uptime() >= dueSeconds &&

@@ -288,7 +288,9 @@ export class Journal {
     if (this.isPurging || this.phase === 'failed' || this.phase === 'closed') return done();
     this.isPurging = true;
     const purgeable = this.durablePurgeableZxid;
-    this.segments.purge(Math.max(purgeable, verifiedZxid), (segmentsError) => {
+    // Spares would keep the space that the next snapshot needs.
+    const sparesMax = verifiedZxid > 0 ? 1 : Number.POSITIVE_INFINITY;
+    this.segments.purge(Math.max(purgeable, verifiedZxid), sparesMax, (segmentsError) => {
       if (segmentsError !== null) return this.fail(segmentsError);
       const oldest = Math.max(purgeable, Math.min(verifiedZxid, this.segments.precedingZxid));
       // After the segments, so that no segment is left without its base snapshot.

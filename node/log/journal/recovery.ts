@@ -14,6 +14,7 @@ import { BlockingDisk } from '../blocking-disk.ts';
 import { makeDirectory } from '../data-dir.ts';
 import type { Disk } from '../disk.ts';
 import { explainDiskError, JournalDamagedError } from '../errors.ts';
+import { isSpaceLow } from '../snapshots/retention.ts';
 import { filterSnapshots, snapshotZxid } from '../snapshots/snapshot-format.ts';
 import { alignmentOf } from './batch.ts';
 import { createEndMark } from './end-mark.ts';
@@ -27,6 +28,7 @@ import {
   SEGMENT_BYTES,
 } from './journal.ts';
 import { type JournalHistory, type JournalReadResult, readJournal } from './journal-reader.ts';
+import { removeFallback } from './reclaim.ts';
 import { RecordType } from './record.ts';
 import type { CommittedSink } from './replay.ts';
 import { segmentName, segmentVersionOf } from './segment-header.ts';
@@ -112,11 +114,19 @@ function continueJournal(options: JournalOptions, result: JournalReadResult): Re
   // The new segment may need the space. But a record of the last batch is durable only afterwards.
   const areSnapshotsDurable = next.bodies.every(({ type }) => type !== RecordType.snapshot);
   if (areSnapshotsDurable) removeUnusedSnapshots(options, result);
+  const isReclaiming = areSnapshotsDurable && isLowOnSpace(options, history.snapshotBytes);
+  const kept = isReclaiming ? { ...result, segments: removeFallback(options, result) } : result;
   const damagedFiles = history.skippedDamage.map(({ file }) => file);
-  const start = startSegment(options, seq, next, result, damagedFiles);
+  const start = startSegment(options, seq, next, kept, damagedFiles);
   if (!areSnapshotsDurable) removeUnusedSnapshots(options, result);
   const journal = openJournal(options, { ...start, state, sinceSnapshot });
   return { ...history, journal, isNew: false };
+}
+
+function isLowOnSpace(options: JournalOptions, snapshotBytes: number): boolean {
+  const { disk, directory, snapshotDirectory, segmentBytes = SEGMENT_BYTES } = options;
+  const freeBytes = Math.min(disk.freeBytesSync(directory), disk.freeBytesSync(snapshotDirectory));
+  return isSpaceLow({ freeBytes, snapshotBytes, segmentBytes });
 }
 
 /** The marks come last: they assert that the journal exists, so it must be durable first. */

@@ -258,10 +258,10 @@ export class SegmentWriter {
   }
 
   /** Recycles obsolete segments, oldest first and each durably, so power loss leaves no gap. */
-  purge(purgeableZxid: Zxid, done: Done): void {
+  purge(purgeableZxid: Zxid, sparesMax: number, done: Done): void {
     if (this.pendingSeals > 0) {
       // A pending sealing write must not land in a recycled file.
-      this.onSealed = () => this.purge(purgeableZxid, done);
+      this.onSealed = () => this.purge(purgeableZxid, sparesMax, done);
       return;
     }
     const [oldest, next] = this.segments;
@@ -273,10 +273,10 @@ export class SegmentWriter {
     if (next === this.openSegment && this.isEmpty) return done(null);
     this.purgedSeq = oldest.seq;
     // Keep at most as many spare files as there are segments: that is enough until the next purge.
-    this.pool.recycle(oldest.seq, this.segments.length, (error) => {
+    this.pool.recycle(oldest.seq, Math.min(sparesMax, this.segments.length), (error) => {
       if (error !== null) return done(error);
       this.segments.shift();
-      this.purge(purgeableZxid, done);
+      this.purge(purgeableZxid, sparesMax, done);
     });
   }
 

@@ -14,6 +14,8 @@ export const SNAPSHOT_RATIO = 2;
  * Every startup creates a segment, so a server in a restart loop uses space without writing much.
  */
 export const ALLOCATION_RATIO = 4;
+/** Space is low without room for two snapshots and this many segments. */
+const HEADROOM_SEGMENTS = 8;
 
 /** Journal size since the last snapshot. */
 export interface LogSize {
@@ -30,4 +32,24 @@ export function isSnapshotDue(
 ): boolean {
   const dueBytes = Math.max(logBytesMin, SNAPSHOT_RATIO * lastSnapshotBytes);
   return log.writtenBytes >= dueBytes || log.allocatedBytes >= ALLOCATION_RATIO * dueBytes;
+}
+
+export interface DiskSpace {
+  readonly freeBytes: number;
+  readonly snapshotBytes: number;
+  readonly segmentBytes: number;
+}
+
+/** If so, only the newest snapshot and the journal after it are kept. */
+export function isSpaceLow({ freeBytes, snapshotBytes, segmentBytes }: DiskSpace): boolean {
+  return freeBytes < 2 * snapshotBytes + HEADROOM_SEGMENTS * segmentBytes;
+}
+
+/**
+ * Whether the journal has used a third of the space that the next snapshot and two more segments
+ * leave it. The rest is for the writes that arrive during that snapshot.
+ */
+export function isSnapshotUrgent({ allocatedBytes }: LogSize, space: DiskSpace): boolean {
+  const spareBytes = space.freeBytes - space.snapshotBytes - 2 * space.segmentBytes;
+  return allocatedBytes > 0 && 2 * allocatedBytes >= spareBytes;
 }

@@ -48,6 +48,8 @@ export interface SnapshotSource {
   readonly zxid: Zxid;
   /** The journal position at the start of the snapshot. Recovery rejects a shorter journal. */
   readonly journal?: JournalEnd;
+  /** No older snapshot will be kept, so this one is read back from the device, not the cache. */
+  readonly isSole?: boolean;
   sessions(): Iterable<readonly [SessionId, number]>;
   /** Up to `limit` further znodes, parents before children; none at the end. */
   next(limit: number): readonly SnapshotNode[];

@@ -12,7 +12,7 @@ import path from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Zxid } from '../../core/zxid.ts';
 import { cborInteger, encodeCbor } from '../../formats/cbor.ts';
-import type { Disk, DiskFile, Done } from '../disk.ts';
+import type { Disk, DiskFile, Done, ReadDone } from '../disk.ts';
 import { SnapshotDamagedError } from '../errors.ts';
 import { TEMPORARY_SUFFIX } from '../journal/segment-pool.ts';
 import {
@@ -84,7 +84,7 @@ export function writeSnapshot(
     };
     writer.run((writeError) => {
       if (writeError !== null) return abandon(writeError);
-      verify(file, writer, source, (verifyError) => {
+      verify(disk, file, writer, source, (verifyError) => {
         if (verifyError !== null) return abandon(verifyError);
         file.close((closeError) => {
           if (source.isAbandoned?.() === true) return;
@@ -208,14 +208,21 @@ class SnapshotWriter {
 
 /** Reads the file back, so that an unreadable snapshot never replaces a good one. */
 function verify(
+  disk: Disk,
   file: DiskFile,
   { bytes, nodes, fileCrc }: SnapshotWriter,
-  { problem, onProgress }: SnapshotSource,
+  { problem, onProgress, isSole }: SnapshotSource,
   done: Done,
 ): void {
   const block = Buffer.alloc(Math.min(VERIFY_BYTES, bytes));
   let offset = 0;
   let crc = 0;
+  const read = (onRead: ReadDone): void => {
+    if (isSole) return disk.readDirect(file.path, offset, VERIFY_BYTES, onRead);
+    file.read(block.subarray(0, bytes - offset), offset, (error, length) =>
+      onRead(error, block.subarray(0, length)),
+    );
+  };
   const next = (): void => {
     const reason = problem?.() ?? null;
     if (reason !== null) return done(reason);
@@ -223,13 +230,13 @@ function verify(
       const mismatchError = new SnapshotDamagedError(file.path, 0, 'the bytes that were written');
       return done(crc === fileCrc ? null : mismatchError);
     }
-    file.read(block.subarray(0, bytes - offset), offset, (error, length) => {
+    read((error, chunk) => {
       if (error !== null) return done(error);
-      if (length === 0) {
+      if (!chunk?.length) {
         return done(new SnapshotDamagedError(file.path, offset, `a file of ${bytes} bytes`));
       }
-      crc = crc32(block.subarray(0, length), crc);
-      offset += length;
+      crc = crc32(chunk, crc);
+      offset += chunk.length;
       if (offset < bytes) onProgress?.(nodes);
       next();
     });

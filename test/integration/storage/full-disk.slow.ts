@@ -59,6 +59,22 @@ describe('a full disk', { skip: mountSkipReason() }, () => {
     return last;
   }
 
+  /** Keeps the tree at 2 MB, and calls `onWritten` with each acknowledged version of `/v0`. */
+  async function overwrite(megabytes: number, onWritten = (_version: number) => {}): Promise<void> {
+    const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
+    await client.connect();
+    try {
+      for (let i = 0; i < 10 * megabytes; i += 1) {
+        const name = `/v${i % 20}`;
+        if (!(await client.exists(name))) await client.create(name, '');
+        const { version } = await client.setData(name, randomBytes(100_000));
+        if (name === '/v0') onWritten(version);
+      }
+    } finally {
+      await client.close();
+    }
+  }
+
   function listFiles(): string[] {
     return fs
       .readdirSync(home.dataDir, { recursive: true, encoding: 'utf8' })
@@ -72,12 +88,12 @@ describe('a full disk', { skip: mountSkipReason() }, () => {
     const last = await writeUntilHalt(10_000);
     assertExit(await awaitExit(server), ExitCode.journalIo, /not enough free space/);
     const waiter = awaitSpace();
-    await waiter.waitFor(/^Waiting: .*journal needs 279 kB/);
+    await waiter.waitFor(/^Waiting: .*journal needs \d{3} kB/);
 
     // This would be enough to start, and to halt again after a few writes.
     fs.truncateSync(filler, 450_000);
     const before = listFiles();
-    assertExit(await home.runToExit(home.configFile, env), ExitCode.journalIo, /needs 279 kB/);
+    assertExit(await home.runToExit(home.configFile, env), ExitCode.journalIo, /needs \d{3} kB/);
     assert.deepEqual(listFiles(), before);
     fs.rmSync(filler);
     assertExit(await awaitExit(waiter), ExitCode.ok, /free space again/);
@@ -87,6 +103,30 @@ describe('a full disk', { skip: mountSkipReason() }, () => {
     assert.ok(await client.exists(last));
     await client.close();
     assertExit(await awaitExit(awaitSpace()), ExitCode.journalIo, /not waiting/);
+  });
+
+  it('is not caused by journal that a snapshot would free', async () => {
+    remount(home.dataDir, 'size=16m');
+    home.configure(port, ['picket.journal.segmentBytes=1048576']);
+    await serve();
+    await overwrite(40);
+  });
+
+  it('needs no operator if a snapshot covers enough of the journal', async () => {
+    remount(home.dataDir, 'size=128m');
+    home.configure(port, ['picket.journal.segmentBytes=1048576']);
+    const server = await serve();
+    const versions: number[] = [];
+    await overwrite(18, (it) => versions.push(it));
+    await server.waitFor(/wrote a snapshot/);
+    const { bfree, bsize } = fs.statfsSync(home.dataDir);
+    remount(home.dataDir, `size=${128 * 2 ** 20 - bfree * bsize + 2_000_000}`);
+    await assert.rejects(overwrite(10, (it) => versions.push(it)));
+    assertExit(await awaitExit(server), ExitCode.journalIo, /not enough free space/);
+    assertExit(await awaitExit(awaitSpace()), ExitCode.ok, /free space again/);
+    await serve();
+    await overwrite(20, (it) => versions.push(it));
+    assert.equal(new Set(versions).size, versions.length, 'no acknowledged write is lost');
   });
 
   it('ends the restarts after a snapshot that does not fit', async () => {
