@@ -19,6 +19,11 @@ export function findAddressesNear(remote: string): string[] {
   return listInterfaces().flatMap(({ address, cidr }) => (isInSubnet(remote, cidr) ? address : []));
 }
 
+/** An IPv4 address that a host gives itself, without DHCP. */
+export function isLinkLocal(address: string): boolean {
+  return address.startsWith('169.254.');
+}
+
 export function isInSubnet(address: string, cidr: string | null): boolean {
   const [base = '', prefix] = cidr?.split('/') ?? [];
   if (cidr === null || net.isIP(base) !== net.isIP(address)) return false;

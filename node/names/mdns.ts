@@ -1,7 +1,7 @@
 /** Direct multicast DNS over IPv4: one-shot queries, which get a unicast reply (RFC 6762, 6.7). */
 import { readAllowedInterfaces } from './avahi.ts';
 import { type DnsResponse, RecordType } from './dns-packet.ts';
-import { findAddressesNear, listInterfaces } from './interfaces.ts';
+import { findAddressesNear, isLinkLocal, listInterfaces } from './interfaces.ts';
 import { type Destination, queryUdp } from './udp-query.ts';
 import { waitFor } from './waiting.ts';
 
@@ -49,9 +49,11 @@ export async function queryMdnsName(address: string, timeoutMs: number): Promise
 
 async function listGroups(): Promise<Destination[]> {
   const isAllowed = await readAllowedInterfaces();
+  // The kernel lists a link-local address first, but only hosts that have one can reply to it.
   return listInterfaces()
     .filter(({ name, family }) => family === 'IPv4' && isAllowed(name))
-    .filter(({ name }, index, all) => name !== all[index - 1]?.name)
+    .sort((a, b) => Number(isLinkLocal(a.address)) - Number(isLinkLocal(b.address)))
+    .filter(({ name }, index, all) => index === all.findIndex((it) => it.name === name))
     .map(({ address }) => ({ address: GROUP, port: PORT, via: address }));
 }
 

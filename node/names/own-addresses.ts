@@ -1,6 +1,6 @@
 /** Chooses the addresses at which other machines are most likely to reach this one. */
 import fs from 'node:fs';
-import { isInSubnet, listInterfaces } from './interfaces.ts';
+import { isInSubnet, isLinkLocal, listInterfaces } from './interfaces.ts';
 
 export interface OwnAddress {
   /** The interface. */
@@ -33,7 +33,7 @@ export function rankAddresses(
   const gateways = parseGateways(routes);
   const remote = peers.filter((peer) => !all.some(({ address }) => address === peer));
   const rated = all.flatMap((own) => {
-    const { name, address, cidr, mac } = own;
+    const { name, address, cidr } = own;
     const hasPeer = remote.some((it) => isInSubnet(it, cidr));
     const gateway = gateways.find((it) => it.name === name && isInSubnet(it.address, cidr));
     // An IPv6 link-local address needs a zone, which differs on each machine.
@@ -41,8 +41,8 @@ export function rankAddresses(
     // In order of weight; lower is better.
     const penalties = [
       !hasPeer,
-      VPN.test(name) || mac === NO_MAC,
-      address.startsWith('169.254.'),
+      isTunnel(own),
+      isLinkLocal(address),
       address.includes(':'),
       // keepalived's floating address. As a secondary one, it is listed after the primary.
       cidr?.endsWith('/32') || name.includes(':'),
@@ -54,6 +54,10 @@ export function rankAddresses(
     return { own, penalties: penalties.map(Number) };
   });
   return rated.sort((a, b) => compare(a.penalties, b.penalties)).map(({ own }) => own);
+}
+
+export function isTunnel({ name, mac }: OwnAddress): boolean {
+  return VPN.test(name) || mac === NO_MAC;
 }
 
 function compare(a: readonly number[], b: readonly number[]): number {
