@@ -33,6 +33,22 @@ const NO_MDNS_RESPONSE = 'no host responds to mDNS';
 const localZone = new LocalZone(HEAD_START_MS);
 
 export async function lookUpDotLocal(name: string, sources: Sources): Promise<readonly string[]> {
+  try {
+    return await askInOrder(name, sources);
+  } catch (error) {
+    // An error from DNS says nothing about a name or a zone that DNS is known to have.
+    if (errorCode(error) !== 'EAI_AGAIN' || sources.system?.length) throw error;
+    if ((await localZone.exists()) !== undefined || !(await localZone.isDeclined(name)))
+      throw error;
+  }
+  // The system may have other sources. It is asked once, so that a server keeps no resolver
+  // process, and briefly, because it would wait for Avahi again.
+  sources.system ??= (await within(HEAD_START_MS, systemLookup(name)).catch(() => [])) ?? [];
+  if (sources.system.length > 0) return sources.system;
+  throw new LookupError(name, 'ENOTFOUND', NO_MDNS_RESPONSE);
+}
+
+async function askInOrder(name: string, sources: Sources): Promise<readonly string[]> {
   const avahiDecides = AVAHI_DECIDES.test(await readSystemFile('/etc/nsswitch.conf'));
   if (!avahiDecides || (await localZone.exists())) return await askSystemFirst(name, sources);
   const avahi = askAvahi(name, MDNS_TIMEOUT_MS);
@@ -43,7 +59,7 @@ export async function lookUpDotLocal(name: string, sources: Sources): Promise<re
     return await askLink(name, sources, avahi);
   } catch (error) {
     const hasZone = await localZone.exists();
-    if (hasZone) return await systemLookup(name);
+    if (hasZone || sources.system?.length) return await systemLookup(name);
     if (hasZone === false) throw error;
     throw new LookupError(name, 'EAI_AGAIN', `${NO_MDNS_RESPONSE}, and ${NO_DNS_RESPONSE}`);
   }

@@ -41,6 +41,22 @@ export class LocalZone {
     return [...this.answers.values()].includes(true);
   }
 
+  /**
+   * Whether every DNS server responds to `name` without an address. An error counts, because
+   * systemd-resolved answers every `.local` question with one. Call `exists` first.
+   */
+  async isDeclined(name: string): Promise<boolean> {
+    const question = { ...QUESTION, name: name.replace(/\.$/, ''), type: RecordType.a };
+    const replies = await Promise.all(
+      (this.servers ?? [])
+        .slice(0, SERVERS_MAX)
+        .map((address) =>
+          queryUdp(question, [{ address, port: DNS_PORT }], { timeoutMs: this.firstWaitMs }),
+        ),
+    );
+    return replies.length > 0 && replies.every((it) => it?.answers.length === 0);
+  }
+
   /** Asks all servers at once, and resolves when the one that the system would use has answered. */
   private async refresh(servers: readonly string[]): Promise<void> {
     const { answers } = this;

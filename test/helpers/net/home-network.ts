@@ -43,6 +43,18 @@ export async function startDns(board: LateBoard, ...options: string[]): Promise<
   return dns;
 }
 
+/** Answers every question with an error, as systemd-resolved does for `.local` names. */
+export async function startFailingDns(board: LateBoard, code: 'SERVFAIL' | 'REFUSED') {
+  const script = `const socket = require('dgram').createSocket('udp4');
+    socket.bind(53, () => console.log('started')).on('message', (packet, { port, address }) => {
+      packet.writeUInt16BE(${code === 'SERVFAIL' ? 0x8182 : 0x8185}, 2);
+      socket.send(packet, port, address);
+    });`;
+  const dns = board.start([process.execPath, '-e', script]);
+  await dns.waitFor(/started/);
+  return dns;
+}
+
 /** Drops the incoming packets that match an nftables rule. Without one, admits all again. */
 export async function dropIncoming(board: LateBoard, rule?: string): Promise<void> {
   await board.sh(`nft 'flush ruleset; add table inet t

@@ -7,6 +7,7 @@ import {
   setNameServices,
   skipWithoutHomeNetwork as skip,
   startDns,
+  startFailingDns,
 } from '../../helpers/net/home-network.ts';
 import type { LateBoard } from '../../helpers/net/late-boards.ts';
 import { until } from '../../helpers/system/processes.ts';
@@ -52,7 +53,8 @@ describe('name resolution', { skip, concurrency: 2 }, () => {
   it('asks the link itself without Avahi, on the interfaces that Avahi may use', async (t) => {
     const board = await createHomeNetwork(t, 3);
     await startDns(board(1));
-    await board(2).sh(`rm /run/avahi-daemon/socket; ${PATIENT}`);
+    await board(2).sh(`rm /run/avahi-daemon/socket; ${PATIENT}
+      ip address add 169.254.0.2/16 scope link dev eth0`);
     assert.equal(await start(board(2)).first(`${DEAD} board3.local`), '10.99.0.3');
     setNameServices(board(2), 'files dns');
     await dropIncoming(board(1), SILENT_DNS);
@@ -85,6 +87,22 @@ describe('name resolution', { skip, concurrency: 2 }, () => {
     assert.equal(await client.first('board3.local', 'lookUpService'), '10.99.0.77');
     board(2).setHosts(['# 10.99.0.5 board3.local', '10.99.0.88\tother  Board3.local # pinned']);
     await agrees('board3.local', '10.99.0.88');
+  });
+
+  it('takes an error from DNS as an answer, unless DNS has had the zone', async (t) => {
+    const board = await createHomeNetwork(t, 3);
+    const dns = await startDns(board(1), '--host-record=zk.local,10.99.0.77', LOCAL_ZONE);
+    const earlier = start(board(2));
+    assert.equal(await earlier.first('zk.local'), '10.99.0.77');
+    await dns.stop();
+    await startFailingDns(board(1), 'SERVFAIL');
+    setNameServices(board(3), 'files dns');
+    await board(1).sh('echo nameserver 10.99.0.250 >>/etc/resolv.conf');
+    const [withAvahi, withoutAvahi, withZone, withSilentServer] = await Promise.all(
+      [start(board(2)), start(board(3)), earlier, start(board(1))].map((it) => it.first('a.local')),
+    );
+    assert.deepEqual([withAvahi, withoutAvahi], ['ENOTFOUND', 'ENOTFOUND']);
+    assert.deepEqual([withZone, withSilentServer], ['EAI_AGAIN', 'EAI_AGAIN']);
   });
 
   it('lets no slow DNS name delay another, or the exit', async (t) => {
