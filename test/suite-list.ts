@@ -78,7 +78,7 @@ export const SUITES = {
   },
   'home-network': {
     about: 'commands with unplugged or renamed boards, and without DNS; root, Avahi, dnsmasq',
-    steps: ['--long integration/names/'],
+    steps: [`${INSTALL} networkManager`, '--long integration/names/'],
   },
   'interrupted-recovery': {
     about: '`picket recover`, killed before each of its file operations',

@@ -8,7 +8,7 @@ import type { LocalServer } from '../../management/board/local-server.ts';
 import { listConnectedAddresses } from '../../management/board/processes.ts';
 import { type Member, type Survey, viewOf } from '../../management/members/survey.ts';
 import { findInHostsFile } from '../../names/hosts-file.ts';
-import { findAddressesNear } from '../../names/interfaces.ts';
+import { findAddressesNear, isLinkLocal } from '../../names/interfaces.ts';
 import { isMdnsName, queryMdns } from '../../names/mdns.ts';
 import { listReachableAddresses } from '../../names/own-addresses.ts';
 import { isLoopback, systemResolver } from '../../net/names.ts';
@@ -21,6 +21,7 @@ import {
   labelOf,
   listCallers,
 } from '../../server/renamed-boards.ts';
+import { findMissingAddress } from './missing-address.ts';
 import { isSilent } from './network-findings.ts';
 
 export interface StaleEntry {
@@ -42,6 +43,12 @@ export async function examineAddresses(
 ): Promise<{ findings: Finding[]; unexplained: Survey }> {
   const self = survey.members.find(({ sid }) => sid === local.sid);
   const peers = survey.members.filter((it) => it !== self);
+  const missing = findMissingAddress(survey, peers);
+  if (missing !== null)
+    return {
+      findings: [missing],
+      unexplained: without(survey, new Set(survey.members.map(({ sid }) => sid))),
+    };
   const [ownRename, peerResults] = await Promise.all([
     self && diagnoseOwnRename(self, peers),
     Promise.all(peers.map((it) => diagnosePeer(it, survey))),
@@ -173,7 +180,7 @@ async function findOwnMove(
   });
   const [{ address: current } = { address: '' }] = listReachableAddresses(near);
   // A link-local address means that DHCP has failed.
-  if (current === '' || current.startsWith('169.254.')) return null;
+  if (current === '' || isLinkLocal(current)) return null;
   const isSilentThere = (await probePort({ host: pinned, port: electionPort })) === 'silent';
   // Behind NAT, a server works at an address that it does not have.
   if (hasLeader(survey, sid) && !isSilentThere) return null;
@@ -197,7 +204,7 @@ function hasLeftAllNetworks({ members, views }: Survey): boolean {
   const isNear = (address: string): boolean => findAddressesNear(address).length > 0;
   return (
     views.size <= 1 &&
-    listReachableAddresses().some(({ address }) => !address.startsWith('169.254.')) &&
+    listReachableAddresses().some(({ address }) => !isLinkLocal(address)) &&
     !members.some(({ addresses }) => addresses.some(isNear))
   );
 }

@@ -92,6 +92,15 @@ export function npmDownload(name: string, packages: readonly string[]): Download
   );
 }
 
+/** Debian packages that are only unpacked, because installing them would start a service. */
+export function debianDownload(name: string, packages: readonly string[]): Download {
+  const script =
+    'cd "$(dirname "$0")"; apt-get download "$@"; for it in *.deb; do dpkg -x $it "$0"; done';
+  return new Download(name, packages, (target) =>
+    runInstaller('sh', ['-ec', script, target, ...packages]),
+  );
+}
+
 function coordinates(artifact: string): string {
   const [group, id, version] = artifact.split(':');
   return `<groupId>${group}</groupId><artifactId>${id}</artifactId><version>${version}</version>`;

@@ -39,6 +39,8 @@ describe('the first hour', () => {
       const output = await board.shAsUser(typed('dpkg'));
       assert.match(output, /sudo picket init/);
       assert.doesNotMatch(output, /avahi/);
+      // These boards have no NetworkManager: no-router.long.ts tests the file's effect.
+      await board.shAsUser(`sudo mkdir -p /etc/NetworkManager/conf.d\n${typed('link-local')}`);
     }
   });
 
