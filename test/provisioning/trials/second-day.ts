@@ -1,15 +1,18 @@
 /**
  * Operates three boards from `picket init` as an ordinary user with sudo and without an editor,
  * with one command per board and task. In each suite, a test continues from the previous one.
+ * Every board has a marginal power supply, so all of this must work while they are degraded.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
+import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
 import { packageVersion } from '../../../node/management/package-files.ts';
 import { RELEASES } from '../../helpers/apache/released.ts';
 import type { Program } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
+import { addMarginalSupply } from '../rig/sensors.ts';
 import { Site, WAIT_MS } from '../site.ts';
 import { awaitOutput, withInvitation } from '../user-steps.ts';
 
@@ -51,6 +54,18 @@ describe('boards with the choices of init', () => {
     await first.shAsUser(`picket set ${LOGIN} /color red`);
   });
 
+  it('take snapshots and backups despite their undervoltage', async () => {
+    await awaitAllServing(first);
+    await first.shAsUser(`head -c 1000000 /dev/urandom >/tmp/value
+      for i in {1..18}; do picket set ${LOGIN} /large </tmp/value; done
+      picket rm ${LOGIN} /large`);
+    for (const board of boards) {
+      await awaitOutput(board, 'sudo ls /var/lib/picket/snapshots', /\.snap$/m);
+      await board.sh('rm /var/backups/picket/*.backup; systemctl start picket-backup');
+      assert.match(await board.sh('ls /var/backups/picket'), /\.backup$/m);
+    }
+  });
+
   it('take turns when a setting is pasted on all of them', async () => {
     await assertRestartsAll('sudo picket config set maxClientCnxns=77');
     for (const output of await pasteOnAll('sudo picket config list'))
@@ -71,7 +86,7 @@ describe('boards with the choices of init', () => {
       /undone, and the server is serving again/,
     );
     assert.equal(await second.sh('cat /etc/picket/zoo.cfg'), before);
-    await awaitOutput(second, 'picket status', /^Healthy/);
+    await awaitAllServing(second);
   });
 
   it('do not restart while a board is unplugged', async () => {
@@ -79,7 +94,7 @@ describe('boards with the choices of init', () => {
     await awaitOutput(first, 'picket status || true', /offline/);
     await assert.rejects(first.shAsUser('sudo picket restart --wait 5s'), /not restarted/);
     await third.powerOn();
-    await awaitOutput(first, 'picket status', /^Healthy/);
+    await awaitAllServing(first);
   });
 
   it('have let the client keep its lock', () => releaseLock(holder));
@@ -95,11 +110,17 @@ describe('boards with the choices of init', () => {
     const [command = ''] = await source.waitFor(/sudo picket restore .*--yes/, WAIT_MS);
     await pasteOnAll(command, [first, third]);
     await source.awaitSuccess();
-    await awaitOutput(first, 'picket status', /^Healthy/);
+    await awaitAllServing(first);
     assert.match(await third.shAsUser(`picket get ${LOGIN} /color`), /^red/);
     assert.deepEqual(await site.runOnAll(IDENTITY), before);
-    for (const output of await pasteOnAll('sudo picket doctor'))
-      assert.doesNotMatch(output, /^error:/m);
+    for (const output of await pasteOnAll('sudo picket doctor --json || true')) {
+      const { findings }: DoctorReport = JSON.parse(output);
+      const errors = findings.filter(({ severity }) => severity === 'error');
+      assert.deepEqual(
+        errors.filter(({ code }) => code !== 'board' && code !== 'peer-board'),
+        [],
+      );
+    }
   });
 });
 
@@ -139,6 +160,7 @@ async function install(version: string): Promise<string[]> {
 }
 
 async function formEnsemble(options: string): Promise<void> {
+  await Promise.all(boards.map(addMarginalSupply));
   await withInvitation(first, `sudo picket init ${options}`, async (invitation) => {
     // 0.4.0 prints the address of the board's docker0.
     const target = invitation.replace(/^[^/]+/, first.address);
@@ -147,11 +169,17 @@ async function formEnsemble(options: string): Promise<void> {
   });
 }
 
+/** Also waits until each server has noticed its undervoltage, which a restart makes it forget. */
+async function awaitAllServing(asked: Board): Promise<void> {
+  await awaitOutput(asked, 'picket status || true', /^Degraded.*Tolerates 1(.*?voltage\s+was){3}/s);
+}
+
 function serverPids(): Promise<string[]> {
   return site.runOnAll('systemctl show --value -p MainPID picket');
 }
 
 async function assertRestartsAll(command: string): Promise<void> {
+  await awaitAllServing(first);
   const before = await serverPids();
   await pasteOnAll(command);
   for (const [index, pid] of (await serverPids()).entries()) assert.notEqual(pid, before[index]);
