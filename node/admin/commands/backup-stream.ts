@@ -16,12 +16,6 @@ const CHUNK_BYTES = 128 * 1024;
 
 export const BACKUP_IN_PROGRESS = 'Another backup is in progress; wait for it to finish';
 
-/** Why this board should not take on the load of a backup now, or null. */
-export function boardRefusalReason({ monitor }: PeerRuntime): string | null {
-  if (new Map(monitor.gauges()).get('snapshots_held') !== 1) return null;
-  return 'This board is overheating or has undervoltage; use another server';
-}
-
 /** The caller must always call `close`, which stops the timer and releases the backlog. */
 export class BackupStream {
   readonly snapshot: ApacheSnapshot;

@@ -8,7 +8,7 @@ import { formatZxid } from '../../core/zxid.ts';
 import { downloadHeaders, type Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
-import { BACKUP_IN_PROGRESS, BackupStream, boardRefusalReason } from './backup-stream.ts';
+import { BACKUP_IN_PROGRESS, BackupStream } from './backup-stream.ts';
 
 export class Backups {
   private readonly config: AdminConfig;
@@ -75,8 +75,6 @@ export class Backups {
     if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true') {
       throw new HttpError(400, 'Backups are not stored on the server; use streaming=true');
     }
-    const refusalReason = boardRefusalReason(this.runtime);
-    if (refusalReason !== null) throw new HttpError(503, refusalReason);
     if (this.isSending) this.throwRateLimited(BACKUP_IN_PROGRESS);
     const seconds = Math.ceil((this.nextAllowedAtMs - performance.now()) / 1000);
     if (seconds <= 0) return;
