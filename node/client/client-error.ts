@@ -66,6 +66,13 @@ export class LoginError extends ZooKeeperError {
   }
 }
 
+/** The server demands a login that the client has not tried. */
+export class LoginRequiredError extends LoginError {
+  constructor(server: string | undefined) {
+    super(`${server} requires a login`);
+  }
+}
+
 /** `NoNode`, `BadVersion` …; `Unknown error N` for a code that is not in the table. */
 export function errorName(code: number): string {
   return NAMES.get(code) ?? `Unknown error ${code}`;

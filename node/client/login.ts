@@ -12,7 +12,7 @@ import { decodeReplyHeader } from '../jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../jute/requests.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
-import { errorName, LoginError } from './client-error.ts';
+import { errorName, LoginError, LoginRequiredError } from './client-error.ts';
 import { formatHostPort } from './connect-string.ts';
 import type { Dial, Transport } from './transport.ts';
 
@@ -137,7 +137,7 @@ class LoginTransport extends EventEmitter implements Transport {
     encodeRequestFrame(writer, SASL_XID, { type: OpCode.exists, path: '/zookeeper', watch: false });
     this.#socket.write(writer.take());
     const { err } = decodeReplyHeader(new JuteReader(await this.#nextFrame()));
-    if (REJECTION_CODES.includes(err)) throw new LoginError(`${this.#server} requires a login`);
+    if (REJECTION_CODES.includes(err)) throw new LoginRequiredError(this.#server);
     this.#onOutcome?.();
   }
 

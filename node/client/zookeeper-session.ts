@@ -22,7 +22,7 @@ import { decodeReplyHeader } from '../jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../jute/requests.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
-import { LoginError, TlsError, ZooKeeperError } from './client-error.ts';
+import { LoginError, LoginRequiredError, TlsError, ZooKeeperError } from './client-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import { type EarlyFailoverOptions, SilenceMonitor } from './early-failover.ts';
 import type { Environment } from './environment.ts';
@@ -440,7 +440,7 @@ export class ZooKeeperSession {
     else if (xid === Xid.ping) this.memberWatch?.ensureWatching();
     else if (xid !== Xid.setWatches) this.onReply(xid, err, body);
     if (err === ErrorCode.sessionClosedRequireSaslAuth && !this.isDone) {
-      this.failLogin(new LoginError(`${this.connection?.server} requires a login`));
+      this.failLogin(new LoginRequiredError(this.connection?.server));
     }
   }
 

@@ -98,7 +98,8 @@ export class Connection {
       if (!isError(error, 'Timeout')) throw error;
       const reasons = [...connection.connectFailures.values()];
       const refusal = reasons.find((it) => it instanceof LoginError);
-      if (refusal !== undefined) throw new PicketError('AuthFailed', { detail: refusal.message });
+      if (refusal !== undefined)
+        throw new PicketError('AuthFailed', { detail: refusal.message, cause: refusal });
       const isTls = reasons.some((it) => it instanceof TlsError);
       throw isTls ? new PicketError('TlsFailed', { detail: error.detail }) : error;
     }
@@ -245,9 +246,8 @@ export class Connection {
   private onSessionEvent(event: SessionEvent): void {
     if (this.closing !== undefined) return;
     if (event === 'AuthFailed') {
-      this.failure = new PicketError('AuthFailed', {
-        detail: this.session.client.failure?.message,
-      });
+      const cause = this.session.client.failure;
+      this.failure = new PicketError('AuthFailed', { detail: cause?.message, cause });
       if (this.isLoginRepeated) this.report(this.failure);
       return void this.close();
     }

@@ -342,14 +342,17 @@ export class RequestQueue {
     const isLoginMissing = failure.code === WireCode.sessionClosedRequireSaslAuth;
     const code = isErrorCode(name) ? name : isLoginMissing ? 'AuthFailed' : 'ServerError';
     const failedPath = failure.path ?? path;
+    const refusal =
+      code === 'AuthFailed' ? (cause ?? this.currentSession().client.failure) : undefined;
     let detail: string | undefined;
     if (cause !== undefined) detail = errorMessage(cause);
-    else if (code === 'AuthFailed') detail = this.currentSession().client.failure?.message;
+    else if (refusal !== undefined) detail = errorMessage(refusal);
     else if (code === 'ServerError') detail = `the server reported ${name}`;
     else if (code === 'NoNode' && failedPath === '/') detail = describeMissingChroot(this.chroot);
     return new PicketError(code, {
       path: failedPath,
       detail,
+      cause: refusal,
       outcome: UNKNOWN_OUTCOME_CODES.has(failure.code) ? outcome : 'not-done',
       index: failure instanceof MultiError ? failure.index : undefined,
     });

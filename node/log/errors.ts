@@ -136,15 +136,23 @@ export class ImportUnfinishedError extends JournalMissingError {
   }
 }
 
-export const LOCKED_REMEDY =
+const LOCKED_REMEDY =
   'Servers cannot share a dataDir. Stop that process, or give this server its own dataDir';
 
 export class DataDirLockedError extends StorageError {
+  /** A running process holds the lock, and stopping it is all that is needed. */
+  readonly isHeld: boolean;
+
   /** `pid` is null if the process is not visible from here. */
-  constructor(file: string, pid: number | null, remedy = LOCKED_REMEDY) {
+  constructor(file: string, pid: number | null, remedy?: string) {
     const holder =
       pid === null ? 'a process in another container or on another board' : `process ${pid}`;
-    super('DataDirLockedError', `${holder} is using this directory (${file})`, remedy);
+    super(
+      'DataDirLockedError',
+      `${holder} is using this directory (${file})`,
+      remedy ?? LOCKED_REMEDY,
+    );
+    this.isHeld = remedy === undefined;
   }
 }
 

@@ -5,6 +5,7 @@
  */
 
 import type { X509Certificate } from 'node:crypto';
+import fs from 'node:fs';
 import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
 import { locationKey, type TlsConfig } from '../../config/keys/tls-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
@@ -12,10 +13,12 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Settings } from '../../config/settings.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
+import { accessErrorCode } from '../../log/denied-access.ts';
 import { isLoopback } from '../../net/names.ts';
 import { loadCredentials, type TlsMaterial } from '../../tls/credentials.ts';
 import { explainHostMismatch, explainValidity } from '../../tls/explain.ts';
 import { matchesHost, subjectName } from '../../tls/names.ts';
+import { keyStoreFiles } from '../../tls/stores/split-store.ts';
 import { USAGES } from '../../tls/stores/trust.ts';
 
 const NO_REQUIRED_STORES = { needsKeyStore: false, needsTrustStore: false };
@@ -113,8 +116,11 @@ async function checkStore(
   }
   const [, key = locationKey(store), reason = result] = /^([\w.]+):? (.*)$/.exec(result) ?? [];
   // EACCES is only a warning, because this check may run as a different user than the server.
-  const isFatal =
-    tls === config.tls.quorum && config.quorumSecurity.sslQuorum && !reason.includes('(EACCES)');
+  const files = kind === 'keyStore' ? keyStoreFiles(store.location) : [store.location];
+  const isDenied = [...files, store.passwordPath].some(
+    (it) => it !== undefined && accessErrorCode(it, fs.constants.R_OK) === 'EACCES',
+  );
+  const isFatal = tls === config.tls.quorum && config.quorumSecurity.sslQuorum && !isDenied;
   if (isFatal) settings.problemWithTarget(key, reason);
   else settings.warn(key, reason, { code: 'store-unusable' });
   return undefined;

@@ -6,7 +6,7 @@ import {
   NotApacheDataError,
 } from '../../apache/errors.ts';
 import { errorCode } from '../../core/system-error.ts';
-import { explainDiskError, LOCKED_REMEDY, StorageError } from '../../log/errors.ts';
+import { DataDirLockedError, explainDiskError, StorageError } from '../../log/errors.ts';
 import { NotPicketDataError } from '../../offline/picket-data.ts';
 import { TargetExistsError } from '../../offline/staging.ts';
 import { SplitOffError } from '../../offline/start-prediction.ts';
@@ -32,7 +32,7 @@ function explain(cause: unknown): CommandError | undefined {
   if (!isKnown && errorCode(cause) === '') return undefined;
   // The advice in the lock error is meant for a starting server, so replace it for a command.
   const message =
-    error instanceof StorageError && error.remedy === LOCKED_REMEDY
+    error instanceof DataDirLockedError && error.isHeld
       ? `${error.problem}. Stop the server, then run this command again`
       : error.message;
   return CommandError.multiline(withPicketInvocation(message), toolExitCode(error));

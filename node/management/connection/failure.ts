@@ -1,5 +1,6 @@
 /** Gives the library's errors the remedies and exit codes of commands such as `picket get`. */
 
+import { LoginError, LoginRequiredError } from '../../client/client-error.ts';
 import { type ErrorCode, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
@@ -22,7 +23,7 @@ const EXIT_CODES: Partial<Record<ErrorCode, ExitCode>> = {
 
 const REMEDIES: Partial<Record<ErrorCode, string>> = {
   NotEmpty: '; add -r to delete them too',
-  NoAuth: ' (--login-file, --sasl-file or --cert-file)',
+  NoAuth: ' (log in with --login-file, --sasl-file or --cert-file)',
   AuthFailed: LOGIN_HINT,
 };
 
@@ -42,11 +43,10 @@ export function toFailure(
 ): CommandError {
   if (error instanceof CommandError) return error;
   if (!isError(error)) throw error;
-  const { message, code, detail, outcome } = error;
+  const { message, code, detail, outcome, cause } = error;
   const exitCode = outcome === 'unknown' ? ExitCode.outcomeUnknown : EXIT_CODES[code];
-  // For a denial, append the login options only if the detail ends with "login", as in "check the
-  // login". Other denials already include their own remedy.
-  const hasRemedy = EXIT_CODES[code] === ExitCode.denied && !detail.endsWith('login');
+  // A login that was tried and rejected has its own explanation.
+  const hasRemedy = cause instanceof LoginError && !(cause instanceof LoginRequiredError);
   const remedy = hasRemedy ? '' : (remedies[code] ?? '');
   // The remedy goes before the warning about an unknown outcome.
   const end = message.lastIndexOf(detail) + detail.length;

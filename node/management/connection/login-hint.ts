@@ -1,5 +1,5 @@
 /** What a command recommends when a server requires a login. */
-import { hasCode } from '../../client/client-error.ts';
+import { hasCode, LoginRequiredError } from '../../client/client-error.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { errorMessage } from '../../core/system-error.ts';
 
@@ -12,7 +12,7 @@ export const LOGIN_HINT = ', usually with SASL (--sasl-file) or a certificate (-
 /** The error's message, with the remedy if a login is missing. */
 export function messageWithLoginHint(error: unknown): string {
   const message = errorMessage(error);
-  if (message.endsWith('requires a login')) return message + LOGIN_HINT;
+  if (error instanceof LoginRequiredError) return message + LOGIN_HINT;
   if (!hasCode(error, ErrorCode.sessionClosedRequireSaslAuth)) return message;
   return `${message}; the server requires a login${LOGIN_HINT}`;
 }

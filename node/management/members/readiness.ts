@@ -13,25 +13,27 @@ import { POLL_MS } from '../command/poll.ts';
 import { notify } from '../command/report.ts';
 import type { EnsembleAccess } from './ensemble-access.ts';
 
-const IS_BEHIND = 'is behind the leader';
+/** Why a server is not ready. A plain reason means that it has not been started properly. */
+type Obstacle = string | { readonly reason: string; readonly remedy: string };
+
 const START_REMEDY =
   'check its line, and start it with a zoo.cfg that lists the members and itself, and has ' +
   'reconfigEnabled=true';
-
-const IS_UNTESTED = 'has not been dialed by the leader yet';
-const IS_NOT_FOUND = 'has not been found at its new address';
-const HAS_OTHER_KEY = "does not have the leader's cluster keys";
-const HAS_CLOSED_PORT = 'does not accept connections on its quorum port or election port';
-const REMEDIES = new Map([
-  [IS_BEHIND, 'give it more time with --wait'],
-  [IS_UNTESTED, 'give it more time with --wait'],
-  [IS_NOT_FOUND, 'start it, and put its new line into zoo.cfg on every board'],
-  [
-    HAS_OTHER_KEY,
-    'give it the same keys as the members, also the second one, and run picket restart',
-  ],
-  [HAS_CLOSED_PORT, 'check its line and its firewall'],
-]);
+const WAIT_REMEDY = 'give it more time with --wait';
+const IS_BEHIND = { reason: 'is behind the leader', remedy: WAIT_REMEDY };
+const IS_UNTESTED = { reason: 'has not been dialed by the leader yet', remedy: WAIT_REMEDY };
+const IS_NOT_FOUND = {
+  reason: 'has not been found at its new address',
+  remedy: 'start it, and put its new line into zoo.cfg on every board',
+};
+const HAS_OTHER_KEY = {
+  reason: "does not have the leader's cluster keys",
+  remedy: 'give it the same keys as the members, also the second one, and run picket restart',
+};
+const HAS_CLOSED_PORT = {
+  reason: 'does not accept connections on its quorum port or election port',
+  remedy: 'check its line and its firewall',
+};
 
 export function awaitCaughtUp(
   ensemble: EnsembleAccess,
@@ -135,7 +137,7 @@ async function explainUndialable(
   ensemble: EnsembleAccess,
   server: ServerSpec,
   leader: Report,
-): Promise<string | null> {
+): Promise<Obstacle | null> {
   const report = offlineIfIncomplete(await ensemble.query(server));
   const { boards, mode } = report;
   // Keys are compared only while the server is connected to a leader.
@@ -165,7 +167,7 @@ async function awaitReady(
   ensemble: EnsembleAccess,
   { sid }: ServerSpec,
   waitMs: number,
-  explain: (leader: Report) => Promise<string | null>,
+  explain: (leader: Report) => Promise<Obstacle | null>,
 ): Promise<void> {
   const deadlineMs = performance.now() + waitMs;
   let leader: Endpoint | undefined;
@@ -175,14 +177,14 @@ async function awaitReady(
     // Query the leader first. In the other order, a follower under load would always appear to lag.
     const leaderReport = offlineIfIncomplete(await queryEndpoint(leader));
     if (leaderReport.mode !== 'leader') leader = undefined;
-    const reason = await explain(leaderReport);
-    if (reason === null) return;
-    if (performance.now() >= deadlineMs) {
-      const remedy = REMEDIES.get(reason) ?? START_REMEDY;
+    const obstacle = await explain(leaderReport);
+    if (obstacle === null) return;
+    const { reason, remedy } =
+      typeof obstacle === 'string' ? { reason: obstacle, remedy: START_REMEDY } : obstacle;
+    if (performance.now() >= deadlineMs)
       throw new CommandError(`server ${sid} ${reason}; ${remedy}`, ExitCode.unreachable);
-    }
     // The leader's first dial is a normal delay of about a second.
-    if (reason !== lastReason && reason !== IS_UNTESTED)
+    if (reason !== lastReason && obstacle !== IS_UNTESTED)
       notify(ensemble.command, `waiting: server ${sid} ${reason}`);
     lastReason = reason;
     await delay(POLL_MS);
@@ -228,7 +230,7 @@ function explainMismatch(server: ServerSpec, { boards }: Report): string | null 
 }
 
 /** Why the server is not ready to be added, or null. */
-function explainLag(server: ServerSpec, report: Report, leader: Report): string | null {
+function explainLag(server: ServerSpec, report: Report, leader: Report): Obstacle | null {
   const { mode, zxid, boards } = report;
   const address = formatHostPort(report.endpoint);
   if (boards !== undefined) {

@@ -7,7 +7,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { formatTable } from '../../../node/cli/common/table-lines.ts';
 import { parseFields } from '../../../node/formats/json.ts';
 import { readOrEmpty } from '../../../node/formats/optional-files.ts';
-import { LOCKED_REMEDY, StorageError } from '../../../node/log/errors.ts';
+import { DataDirLockedError } from '../../../node/log/errors.ts';
 import { lockDirectories } from '../../../node/log/lock/lock-file.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { replaceFileSync } from '../../../node/log/replace-file.ts';
@@ -136,7 +136,7 @@ function lockResults(): boolean {
     process.once('exit', () => lock.releaseAtExit());
     return true;
   } catch (error) {
-    if (error instanceof StorageError && error.remedy === LOCKED_REMEDY) return false;
+    if (error instanceof DataDirLockedError && error.isHeld) return false;
     throw error;
   }
 }

@@ -102,10 +102,10 @@ describe('znode commands for scripts', { concurrency: 3, timeout: 600_000 }, () 
     await fails(
       'picket rm -r /partly',
       43,
-      /login \(--login-file, --sasl.*\); some znodes were deleted/,
+      /login \(log in with --login-file, --sasl.*\); some znodes were deleted/,
     );
     assert.deepEqual(await fixture.client.children('/partly', { sync: true }), ['b']);
-    await fails('picket rm -r /partly', 41, /login \(--login-file, --sasl.*\)\n?$/);
+    await fails('picket rm -r /partly', 41, /login \(log in with --login-file, --sasl.*\)\n?$/);
   });
 
   it('--if-version writes only over that version', async () => {
