@@ -69,7 +69,7 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
       stream.write(`${formatFinding(finding)}\n`);
     }
     const summary = valid && readResult !== undefined ? await summaryLines(readResult) : [];
-    if (open !== undefined) summary.push(...exposureLines(open));
+    if (open !== undefined) summary.push(...exposureLines(open).map(withPicketInvocation));
     for (const line of summary) process.stdout.write(`${printable(line)}\n`);
   }
   return valid ? ExitCode.ok : ExitCode.invalidInvocation;

@@ -4,6 +4,7 @@
  * startup.
  */
 import type { JaasFile } from '../jaas.ts';
+import { boardCommand, type Site, settingRemedy } from '../remedies.ts';
 import { CLUSTER_KEY } from '../secret-file.ts';
 import type { Settings } from '../settings.ts';
 import { JAAS_FILE_KEY, type SaslConfig } from './sasl-keys.ts';
@@ -37,6 +38,7 @@ const ENFORCE_KEY = 'enforce.auth.enabled';
 const SCHEMES_KEY = 'enforce.auth.schemes';
 const SUPER_PASSWORD_KEY = 'SASLAuthenticationProvider.superPassword';
 const X509_SUPER_USER_KEY = 'X509AuthenticationProvider.superUser';
+const ADD_USER = 'user add admin --password-file -';
 const PROVIDER_PACKAGE = 'org.apache.zookeeper.server.auth.';
 
 const PROVIDER_SCHEMES: ReadonlyMap<string, string> = new Map([
@@ -47,7 +49,11 @@ const PROVIDER_SCHEMES: ReadonlyMap<string, string> = new Map([
   ['EnsembleAuthenticationProvider', 'ensemble'],
 ]);
 
-export function readLogins(settings: Settings, hasDigest: boolean): LoginConfig {
+export function readLogins(
+  settings: Settings,
+  hasDigest: boolean,
+  installation: Site['installation'] = 'manual',
+): LoginConfig {
   const hasTlsPort =
     ['secureClientPort', 'picket.isos.securePort'].some((key) => settings.get(key) !== undefined) ||
     ['client.portUnification', 'admin.forceHttps', 'admin.portUnification'].some(
@@ -74,7 +80,7 @@ export function readLogins(settings: Settings, hasDigest: boolean): LoginConfig 
   warnIfUnusable('x509', [X509_SUPER_USER_KEY]);
   return {
     providers,
-    requiredSchemes: readRequiredSchemes(settings, missingSettings),
+    requiredSchemes: readRequiredSchemes(settings, missingSettings, installation),
     admitsSuperUser: settings.text(CLUSTER_KEY.key) !== undefined,
     keepsFailedSaslClients: settings.flag('allowSaslFailedClients', false),
     saslSuperUsers: superUserKeys.flatMap((key) => settings.text(key) || []),
@@ -83,6 +89,22 @@ export function readLogins(settings: Settings, hasDigest: boolean): LoginConfig 
     x509SuperUser: readX509SuperUser(settings),
     ensembleNames: readEnsembleNames(settings, providers),
   };
+}
+
+/** How to apply `settings` that require SASL logins. Ends with the command. */
+export function requireSaslRemedy(
+  site: Site,
+  hasUsers: boolean,
+  settings = `${REQUIRE_SASL_KEY}=true`,
+): string {
+  const goal = 'to admit only clients with a SASL login';
+  if (hasUsers) return `${goal}, ${settingRemedy(site, settings)}`;
+  if (site.installation === 'ansible') {
+    const first = `run "sudo picket ${ADD_USER}" on each board, with one password`;
+    return `${goal}, ${first}; then ${settingRemedy(site, settings)}`;
+  }
+  const commands = [ADD_USER, `config set ${settings}`].map((it) => boardCommand(site, it));
+  return `${goal}, choose one password, and run on each board: ${commands.join(' && ')}`;
 }
 
 /** The schemes of the `authProvider.N` lines. */
@@ -116,7 +138,8 @@ export function checkSaslUsers(
   const users = isNeeded || jaas.has(section) ? jaas.users(section) : undefined;
   const place = `the section ${section} of ${jaas.file}`;
   if (users === undefined ? logins.providers.includes('sasl') : users.size === 0) {
-    const remedy = `add user_NAME="PASSWORD" to ${place}`;
+    const command = boardCommand(settings, ADD_USER);
+    const remedy = `add user_NAME="PASSWORD" to ${place}, or run: ${command}`;
     settings.warn(JAAS_FILE_KEY, `no client can log in with SASL; ${remedy}`);
   }
   if (logins.superPassword !== undefined && users?.has('super') !== true) {
@@ -128,6 +151,7 @@ export function checkSaslUsers(
 function readRequiredSchemes(
   settings: Settings,
   missingSettings: ReadonlyMap<string, string | null>,
+  installation: Site['installation'],
 ): string[] {
   const requiresSasl = settings.flag(REQUIRE_SASL_KEY, false);
   const isEnforced = settings.flag(ENFORCE_KEY, false);
@@ -143,14 +167,23 @@ function readRequiredSchemes(
     settings.warn(key, 'rejects no client, because the schemes include ip');
     return [];
   }
-  const choice = `list digest, sasl or x509 in ${SCHEMES_KEY}`;
+  const hasUsers = missingSettings.get('sasl') === null;
+  if (schemes.length === 0 || (schemes.join() === 'sasl' && !hasUsers)) {
+    const missing = schemes.length === 0 ? SCHEMES_KEY : JAAS_FILE_KEY;
+    const values = requiresSasl ? undefined : `${ENFORCE_KEY}=true ${SCHEMES_KEY}=sasl`;
+    const remedy = requireSaslRemedy({ file: settings.file, installation }, hasUsers, values);
+    settings.problem(key, `no client could log in without ${missing}; ${remedy}`);
+    return [];
+  }
+  // `digest` is valid too, but it accepts any user and password.
+  const choice = `list sasl or x509 in ${SCHEMES_KEY}`;
   const remedies = schemes.flatMap((scheme) => {
     const missing = missingSettings.get(scheme);
     if (missing === null) return [];
     return missing === undefined ? `${choice}, not ${scheme}` : `set ${missing} for ${scheme}`;
   });
   if (remedies.length === schemes.length) {
-    settings.problem(key, `no client could log in; ${remedies.join('; ') || choice}`);
+    settings.problem(key, `no client could log in; ${remedies.join('; ')}`);
   } else if (remedies.length > 0) {
     settings.warn(SCHEMES_KEY, `lists a scheme that no client can use; ${remedies.join('; ')}`);
   }

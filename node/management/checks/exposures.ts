@@ -7,15 +7,19 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { fourLetterWhitelist } from '../../admin/words/four-letter.ts';
+import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../../admin/words/four-letter.ts';
 import { authenticatesServers } from '../../config/config-text.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
+import { readJaasFile } from '../../config/jaas.ts';
 import { isOnNetwork } from '../../config/keys/http-keys.ts';
 import type { HttpsConfig } from '../../config/keys/https-keys.ts';
-import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
+import { requireSaslRemedy } from '../../config/keys/login-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { playbookCommand, type Site, settingRemedy } from '../../config/remedies.ts';
 import { listSecretFiles } from '../../config/secret-checks.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
+import { attempt } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { isLoopback } from '../../net/names.ts';
 import { keyStoreFiles } from '../../tls/stores/split-store.ts';
@@ -47,15 +51,24 @@ export function exposureLines(exposures: readonly Exposure[]): string[] {
   return [heading, ...exposures.map(({ text }) => `  ${text}`)];
 }
 
+export function clusterTlsRemedy({ installation }: Site): string {
+  return installation === 'ansible'
+    ? `set picket_cluster_tls=require in the inventory, and run: ${playbookCommand('secure')}`
+    : 'raise picket.cluster.tls to require: see docs/operate/tls.md, "Stages"';
+}
+
 function* serverLinks(config: PeerConfig): Exposures {
   const { clusterTls, quorumSecurity, servers } = config;
   if (config.secondClusterKeyFile !== undefined) {
-    const remedy = 'finish the rotation, and remove picket.cluster.secondKeyFile';
+    const remedy =
+      config.installation === 'ansible'
+        ? `finish the rotation: ${playbookCommand('secure')}`
+        : 'finish the rotation: see docs/operate/tls.md, "Rotating the key"';
     yield ['second-key', 'a second cluster key is accepted', remedy];
   }
   const isReachable = config.quorumListenOnAllIps || servers.some(({ host }) => isRemote(host));
   if (config.mode === 'standalone' || !isReachable || clusterTls === 'require') return;
-  const remedy = 'raise picket.cluster.tls to require, one stage at a time';
+  const remedy = clusterTlsRemedy(config);
   const isEncrypted = quorumSecurity.sslQuorum && !quorumSecurity.portUnification;
   if (!authenticatesServers(config)) {
     yield ['quorum-anonymous', 'anyone can read and change all data on the quorum port', remedy];
@@ -70,12 +83,11 @@ function* clientPorts(config: PeerConfig): Exposures {
   const isSecureOpen = secureClientPort !== 0 && isRemote(config.secureClientPortAddress);
   if ((isPlainOpen || isSecureOpen) && config.clusterTls !== 'require') {
     const problem = "any client can derive a session's password from its id";
-    yield ['session-passwords', problem, 'raise picket.cluster.tls to require'];
+    yield ['session-passwords', problem, clusterTlsRemedy(config)];
   }
   if (isPlainOpen) {
-    const firstStep = offersClientTls(config) ? 'move the clients to TLS' : 'set secureClientPort';
     const problem = `client port ${clientPort} carries data and passwords in clear text`;
-    yield ['client-plain', problem, `${firstStep}, then remove the plain port`];
+    yield ['client-plain', problem, `move the clients to TLS: ${clientTlsGuide(config)}`];
   }
   const { admin, isosPort, isosHttps } = config.http;
   const isHttpOpen = (plainPort: unknown, https: HttpsConfig | undefined): boolean =>
@@ -92,18 +104,43 @@ function* clientPorts(config: PeerConfig): Exposures {
   // Requiring `digest` keeps nobody out, because that scheme accepts any user and password.
   if (admitsAnyone && (requiredSchemes.length === 0 || requiredSchemes.includes('digest'))) {
     const problem = 'anyone can use the znodes that no ACL protects';
-    yield ['client-anonymous', problem, 'require sasl or x509 with enforce.auth.enabled'];
+    yield ['client-anonymous', problem, loginRemedy(config)];
   }
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist);
-  const words = REVEALING_WORDS.filter((word) => whitelist.has(word)).join(', ');
-  if (isClientPortOpen && words !== '') {
+  const harmless = [...FOUR_LETTER_WORDS].filter(
+    (word) => whitelist.has(word) && !REVEALING_WORDS.includes(word),
+  );
+  if (isClientPortOpen && REVEALING_WORDS.some((word) => whitelist.has(word))) {
     const problem = 'anyone can list clients or paths with four-letter words, which need no login';
-    yield ['words-anonymous', problem, `leave ${words} out of 4lw.commands.whitelist`];
+    const setting = `4lw.commands.whitelist=${harmless.join()}`;
+    yield ['words-anonymous', problem, settingRemedy(config, setting)];
   }
-  if (config.skipAcl) yield ['skip-acl', 'ACLs are not enforced', 'remove skipACL'];
+  if (config.skipAcl)
+    yield ['skip-acl', 'ACLs are not enforced', settingRemedy(config, 'skipACL=no')];
 }
 
-function* httpPorts({ http, metrics, clientPortAddress }: PeerConfig): Exposures {
+function loginRemedy(config: PeerConfig): string {
+  const { jaasFile = '', serverSection } = config.sasl;
+  const hasUsers = attempt(() => readJaasFile(jaasFile).users(serverSection).size > 0) === true;
+  const { requiredSchemes } = config.logins;
+  if (requiredSchemes.length === 0) return requireSaslRemedy(config, hasUsers);
+  const others = requiredSchemes.filter((it) => it !== 'digest').join();
+  const setting = `enforce.auth.schemes=${others || 'sasl'}`;
+  const remedy = others
+    ? settingRemedy(config, setting)
+    : requireSaslRemedy(config, hasUsers, setting);
+  return `digest accepts any invented login; ${remedy}`;
+}
+
+/** TLS needs certificates on the boards and the clients, so no single command turns it on. */
+function clientTlsGuide({ installation }: Site): string {
+  return installation === 'ansible'
+    ? 'see docs/setups/ansible.md, "Client TLS"'
+    : 'see docs/operate/tls.md, "TLS for clients"';
+}
+
+function* httpPorts(config: PeerConfig): Exposures {
+  const { http, metrics, clientPortAddress, tls } = config;
   const { admin, isosPort } = http;
   const hasRemoteCommands = admin?.address !== undefined && isRemote(admin.address);
   if (admin !== undefined && hasRemoteCommands && !needsCertificate(admin.https)) {
@@ -117,11 +154,11 @@ function* httpPorts({ http, metrics, clientPortAddress }: PeerConfig): Exposures
     (hasRemoteCommands || hasRemoteWebUi) &&
     admin.https?.allowsPlain !== false
   ) {
-    yield [
-      'admin-plain',
-      `admin port ${admin.port} accepts plain HTTP`,
-      'set admin.forceHttps=true',
-    ];
+    const remedy =
+      (tls.quorum.keyStore ?? tls.client.keyStore) === undefined
+        ? `HTTPS needs a certificate first: ${clientTlsGuide(config)}`
+        : settingRemedy(config, 'admin.forceHttps=true');
+    yield ['admin-plain', `admin port ${admin.port} accepts plain HTTP`, remedy];
   }
   if (isosPort !== undefined && isRemote(clientPortAddress)) {
     const remedy = 'replace picket.isos.port with picket.isos.securePort';
@@ -211,11 +248,12 @@ function* readableSecrets(config: PeerConfig): Exposures {
   for (const file of files) {
     if (file === undefined || !isWorldReadable(file)) continue;
     const problem = `every user of this board can read the secret in ${file}`;
-    yield [
-      'file-readable',
-      problem,
-      `make the server's user its owner, and run: chmod o-r ${shellQuote(file)}`,
-    ];
+    const quoted = shellQuote(file);
+    const remedy =
+      config.installation !== 'manual' && config.file === CONFIG_DEFAULT
+        ? `run: sudo chgrp picket ${quoted} && sudo chmod 640 ${quoted}`
+        : `make the server's user its owner, and run: chmod o-r ${quoted}`;
+    yield ['file-readable', problem, remedy];
   }
 }
 

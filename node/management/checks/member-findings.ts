@@ -8,6 +8,7 @@ import { findServer, sidsWithRole } from '../../core/zab/membership/configuratio
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { findMoves } from '../../runtime/moved-servers.ts';
+import { clusterTlsRemedy } from './exposures.ts';
 
 const KEY = 'reconfigEnabled';
 
@@ -18,7 +19,7 @@ export function checkReconfigAccess({ config, settings }: ConfigReadResult): voi
   const risk =
     'servers do not authenticate each other, so any process at the address of a member ' +
     'can replace the members';
-  settings.warn(KEY, `${risk}; raise picket.cluster.tls to require`);
+  settings.warn(KEY, `${risk}; ${clusterTlsRemedy(config)}`);
 }
 
 /** Returns the configuration that the server would run with. */

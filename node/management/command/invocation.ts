@@ -13,7 +13,7 @@ import { PACKAGE_DIR } from '../package-files.ts';
 
 const SUBCOMMANDS =
   'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt|members|' +
-  'set-aside|certs|recover|backup|restore|doctor|init|invite|join|leave|restart|config';
+  'set-aside|certs|recover|backup|restore|doctor|init|invite|join|leave|restart|config|user';
 
 export interface InvocationContext {
   readonly directory: string;

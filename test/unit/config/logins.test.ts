@@ -29,8 +29,8 @@ test('the required schemes are those that a client can use', () => {
 test('a requirement that no client could meet, or an unusable JAAS file, prevents startup', () => {
   const kerberos = 'Server {\ncom.sun.security.auth.module.Krb5LoginModule required; };';
   for (const [lines, message, jaas] of [
-    ['sessionRequireClientSASLAuth=true', /no client could log in; set picket.sasl.jaasFile/],
-    ['enforce.auth.enabled=true', /list digest, sasl or x509 in enforce.auth.schemes/],
+    ['sessionRequireClientSASLAuth=true', /no client could log in without picket.sasl.jaasFile/],
+    ['enforce.auth.enabled=true', /user add .* enforce.auth.schemes=sasl /],
     [`${ENFORCE}SASL`, /not SASL/],
     [`${ENFORCE}x509`, /set secureClientPort/],
     [`${ENFORCE}digest\nDigestAuthenticationProvider.enabled=false`, /no client could log in/],
