@@ -1,10 +1,11 @@
 /** `picket members add`, `remove`, `promote` and `replace`: reconfiguration with safety checks. */
 
-import fs from 'node:fs';
 import process from 'node:process';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { boardCommand, playbookCommand, type Site } from '../../config/remedies.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
 import type { Domains } from '../../core/boards/domains.ts';
 import { ROLES_ARE_AUTOMATIC } from '../../core/boards/self-care-format.ts';
@@ -16,7 +17,9 @@ import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { CommandError } from '../../management/command/command-error.ts';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
 import { notify } from '../../management/command/report.ts';
+import { isReadable } from '../../management/connection/client-logins.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
 import { runClientCommand } from '../../management/connection/failure.ts';
 import { resolveTarget } from '../../management/connection/target.ts';
@@ -50,6 +53,7 @@ export interface ChangeOptions extends ConnectionOptions {
  */
 const UNUSED_VERSION = 2 ** 31 - 1;
 
+const INVENTORY_REMEDY = `edit the inventory, and run: ${playbookCommand('reconfigure')}`;
 const COMMAND = 'members';
 const printNotice = (message: string): void => notify(COMMAND, message);
 
@@ -61,10 +65,15 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       opensSession: true,
       isManaging: true,
     });
+    const local = readLocalConfig(options.config);
+    // Without --config, --server may name another ensemble than this board's.
+    const site = options.config !== undefined || options.server === undefined ? local : undefined;
+    // The playbooks run this command with --server, on a board that they have set up.
+    const newBoardRemedy = site && !options.server ? remedyForNewBoard(site) : undefined;
     const ensemble = new EnsembleAccess(COMMAND, target);
     await ensemble.identifyNamedServers();
     const { current, leader } = await ensemble.findLeader();
-    await ensemble.withClient(leader, checkPermission);
+    await ensemble.withClient(leader, (client) => checkPermission(client, site));
     if (joining !== undefined && joining.sid === request.leaving)
       await awaitSwapFound(ensemble, current, joining, options.wait);
     const online = await ensemble.findOnline(current);
@@ -88,7 +97,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       throw new CommandError(`server ${promoted.sid} has moved; ${remedy}`);
     }
     const unreliable = actual.filter((it) => it.failoverRisk || it.onRestart).map(({ sid }) => sid);
-    const domains = new Map([...reportedDomains(actual), ...readDomains(options.config, joining)]);
+    const domains = new Map([...reportedDomains(actual), ...readDomains(local, joining)]);
     const risks = findRisks(current, online, steps, domains, unreliable);
     if (risks.length > 0 && !options.force) {
       throw new CommandError(
@@ -96,12 +105,21 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
         ExitCode.boardNeeded,
       );
     }
+    if (newBoardRemedy && joining && !findServer(current, joining.sid)) {
+      if ((await ensemble.query(joining)).mode === undefined) printNotice(newBoardRemedy);
+    }
     let version = current.configVersion;
     for (const [index, { members, awaited, moved, summary, command }] of steps.entries()) {
       // Print this before the step, so that the user also has it after a failure or Ctrl-C.
       if (index > 0) printNotice(`one step is left; if it does not complete, run ${command}`);
       if (awaited !== undefined)
-        await awaitCaughtUp(ensemble, awaited, !online.has(awaited.sid), options.wait);
+        await awaitCaughtUp(
+          ensemble,
+          awaited,
+          !online.has(awaited.sid),
+          options.wait,
+          joining && newBoardRemedy,
+        );
       if (moved !== undefined)
         await awaitMovable(ensemble, findServer(current, moved.sid) ?? moved, moved, options.wait);
       const voter = awaited && findServer(steps.at(-1)?.members ?? members, awaited.sid);
@@ -119,7 +137,17 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     const last = steps.at(-1)?.members ?? current;
     const lines = memberLines({ ...last, servers: last.servers.map(located) });
     if (automaticVoters && (joining ?? promoted)) printNotice(ROLES_ARE_AUTOMATIC);
-    printNotice('put these lines into zoo.cfg on every board; no restart is needed');
+    const { leaving = -1 } = request;
+    if (site?.installation === 'init' && online.has(leaving) && !findServer(last, leaving)) {
+      const remedy = 'to reset it, run on its board: sudo picket leave --local';
+      printNotice(`server ${leaving} still serves clients; ${remedy}`);
+    }
+    if (site?.installation === 'ansible')
+      printNotice(`enter these members in the inventory, and run: ${playbookCommand('site')}`);
+    // With automatic voters, a file need only lead to one other member: see matchesFile.
+    else if (automaticVoters && !steps.some(({ moved }) => moved))
+      printNotice('no zoo.cfg needs an update unless picket status says so; the members are now:');
+    else printNotice('put these lines into zoo.cfg on every board; no restart is needed');
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;
   });
@@ -131,18 +159,25 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
  * `reconfig` fails on that version before it checks the ACL, so the ACL is tested separately, with
  * a `set` on the config znode.
  */
-async function checkPermission(client: Client): Promise<void> {
+async function checkPermission(client: Client, site: Site | undefined): Promise<void> {
+  const { installation = 'manual' } = site ?? {};
   const version = UNUSED_VERSION;
   try {
     await client.reconfig({ version }).catch(ignoreBadVersion);
     await client.set(CONFIG_PATH, '', { version }).catch(ignoreBadVersion);
   } catch (error) {
     if (isError(error, 'ReconfigDisabled')) {
-      const remedy = 'set reconfigEnabled=true on every server, and run picket restart there';
+      const remedy =
+        installation === 'ansible'
+          ? INVENTORY_REMEDY
+          : 'set reconfigEnabled=true on every server, and run picket restart there';
       throw new CommandError(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
     }
     if (!isError(error, 'NoAuth')) throw error;
-    const remedy = 'log in as the super user, with --login-file, --sasl-file or --cert-file';
+    const remedy =
+      installation === 'manual'
+        ? 'log in as the super user, with --login-file, --sasl-file or --cert-file'
+        : 'run this command with sudo, and without --server or login options';
     throw new CommandError(`this login may not change the members; ${remedy}`, ExitCode.denied);
   }
 }
@@ -160,16 +195,26 @@ function parseLine(line: string): ServerSpec {
   throw new CommandError(`${reason}; write the line like server.4=board4:2888:3888`);
 }
 
+function readLocalConfig(file = CONFIG_DEFAULT): PeerConfig | undefined {
+  if (!isReadable(file)) return undefined;
+  return readConfig(readConfigText(file), { file, allowsRemoteCheck: true }).config;
+}
+
+/** Undefined if the operator copies the settings and secrets to a new board by hand. */
+function remedyForNewBoard(site: Site): string | undefined {
+  if (site.installation === 'manual') return undefined;
+  const remedy =
+    site.installation === 'init' ? `run: ${boardCommand(site, 'invite')}` : INVENTORY_REMEDY;
+  return withPicketInvocation(`to set up and add a new board, ${remedy}`);
+}
+
 /** Failure domains are declared only in zoo.cfg, not in the dynamic configuration. */
-function readDomains(configOption: string | undefined, joining: ServerSpec | undefined): Domains {
-  const file = configOption ?? CONFIG_DEFAULT;
-  try {
-    fs.accessSync(file, fs.constants.R_OK);
-  } catch {
+function readDomains(config: PeerConfig | undefined, joining: ServerSpec | undefined): Domains {
+  if (config === undefined) {
     printNotice('failure domains are not checked without a zoo.cfg (--config)');
     return new Map();
   }
-  const { domains } = readConfig(readConfigText(file), { file, allowsRemoteCheck: true }).config;
+  const { file, domains } = config;
   if (joining !== undefined && domains.size > 0 && !domains.has(joining.sid))
     printNotice(
       `${file} has no picket.domain.${joining.sid}, so that server counts as independent`,

@@ -54,7 +54,7 @@ export function describeStoredMembers(config: PeerConfig, stored: StoredMembersh
     ...list('Current members', inForce),
     ...(pending === null ? [] : ['', ...list('Not known to be committed', pending)]),
     '',
-    note === null ? `${config.file} ${comparison}.` : `Note: ${note}.`,
+    note === null ? `${config.file} ${comparison}.` : `Note: ${note}`,
   ];
 }
 

@@ -159,7 +159,7 @@ function checkJoiningServer(
   const hasSameServerLine =
     listed !== undefined && formatServerLine(listed) === formatServerLine(joining);
   if (hasSameServerLine) {
-    const remedy = 'after replacing its board or disk, just start it';
+    const remedy = 'for a new board or disk, see docs/operate/recovery.md, "Replacing a disk"';
     throw new CommandError(`server ${sid} already has this line; ${remedy}`);
   }
   if (listed !== undefined && sid !== leaving)

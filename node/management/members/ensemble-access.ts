@@ -24,7 +24,7 @@ const TIMEOUT_MS = 10_000;
 export class EnsembleAccess extends MemberQueries {
   /** The subcommand that prints the notices. */
   readonly command: string;
-  private readonly target: Target;
+  readonly target: Target;
   /** The new addresses of the servers that this command has moved. */
   private readonly moved: Endpoint[] = [];
 

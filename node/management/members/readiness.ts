@@ -28,7 +28,7 @@ const IS_NOT_FOUND = {
 };
 const HAS_OTHER_KEY = {
   reason: "does not have the leader's cluster keys",
-  remedy: 'give it the same keys as the members, also the second one, and run picket restart',
+  remedy: 'give it the same keys as the members, also the second one, and run sudo picket restart',
 };
 const HAS_CLOSED_PORT = {
   reason: 'does not accept connections on its quorum port or election port',
@@ -40,11 +40,13 @@ export function awaitCaughtUp(
   server: ServerSpec,
   isNew: boolean,
   waitMs: number,
+  startRemedy?: string,
 ): Promise<void> {
   return awaitReady(ensemble, server, waitMs, async (leader) => {
     const report = offlineIfIncomplete(await ensemble.query(server));
     const mismatch = isNew ? explainMismatch(server, report) : null;
-    return mismatch ?? explainLag(server, report, leader);
+    const reason = mismatch ?? explainLag(server, report, leader);
+    return typeof reason === 'string' && startRemedy ? { reason, remedy: startRemedy } : reason;
   });
 }
 
@@ -179,8 +181,10 @@ async function awaitReady(
     if (leaderReport.mode !== 'leader') leader = undefined;
     const obstacle = await explain(leaderReport);
     if (obstacle === null) return;
+    // A setup command has written the server's files itself.
+    const general = ensemble.target.isFixed ? 'run sudo picket doctor on its board' : START_REMEDY;
     const { reason, remedy } =
-      typeof obstacle === 'string' ? { reason: obstacle, remedy: START_REMEDY } : obstacle;
+      typeof obstacle === 'string' ? { reason: obstacle, remedy: general } : obstacle;
     if (performance.now() >= deadlineMs)
       throw new CommandError(`server ${sid} ${reason}; ${remedy}`, ExitCode.unreachable);
     // The leader's first dial is a normal delay of about a second.
