@@ -1,6 +1,7 @@
 /** Complete servers on boards that overheat, lose voltage, recover and fail again. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { boardCommand } from '../../node/config/remedies.ts';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { createFinding } from '../helpers/boards/fake-board.ts';
@@ -97,7 +98,8 @@ function getStatus(view: EnsembleView, { sid }: SimBoard): (string | null | unde
 
 function overrideHint(signal: string): string {
   const key = `picket.fault.${signal}=degrade`;
-  return `If the sensor is wrong, set ${key} in zoo.cfg and run picket restart`;
+  const command = boardCommand({ file: 'simulated zoo.cfg' }, `config set ${key}`);
+  return `If the sensor is wrong, run on its board: ${command}`;
 }
 
 function first(boards: readonly SimBoard[]): SimBoard {

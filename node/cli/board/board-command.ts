@@ -82,7 +82,8 @@ function clearFaults(): number {
   else lines.push('the servers on this board no longer wait because of these faults');
   for (const { cause } of faults.filter(({ isCritical }) => isCritical)) {
     lines.push('if the reading is still critical, the server does not rejoin; to override that,');
-    lines.push(overrideHint(cause));
+    const site = loadDefaultConfig() ?? { file: CONFIG_DEFAULT, installation: 'manual' };
+    lines.push(overrideHint(site, cause));
   }
   process.stdout.write(`${lines.join('\n')}\n`);
   return ExitCode.ok;

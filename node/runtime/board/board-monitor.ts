@@ -61,7 +61,7 @@ export interface MonitoredServer {
 }
 
 export interface BoardMonitorOptions {
-  readonly config: Pick<PeerConfig, 'isObserver' | 'faults'> &
+  readonly config: Pick<PeerConfig, 'isObserver' | 'faults' | 'file' | 'installation'> &
     Partial<Pick<PeerConfig, 'sid' | 'voters'>>;
   /** Null for a board without signals. */
   readonly source: BoardSource | null;
@@ -128,6 +128,7 @@ export class BoardMonitor {
     };
     const othersHaveLeader = (): boolean | null => server.peer.othersHaveLeader;
     this.backoff = new RejoinBackoff({
+      site: config,
       halt,
       timeouts,
       clock,

@@ -15,6 +15,7 @@ import {
   READING_EXPIRES_MS,
   type SignalName,
 } from '../../../firmware-host/signals/signal.ts';
+import { type Site, settingRemedy } from '../../config/remedies.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Fault, FaultCause, FaultStore } from './fault-store.ts';
@@ -57,8 +58,8 @@ export function consecutiveHalts(
 }
 
 /** How to make a server ignore a stuck sensor. */
-export function overrideHint(cause: FaultCause): string {
-  return `set picket.fault.${cause}=degrade in zoo.cfg and run picket restart`;
+export function overrideHint(site: Site, cause: FaultCause): string {
+  return settingRemedy(site, `picket.fault.${cause}=degrade`, 'on its board');
 }
 
 export interface RecordedHalt {
@@ -85,6 +86,7 @@ export interface RejoinWait {
 }
 
 export interface RejoinBackoffOptions {
+  readonly site: Site;
   /** Null if no board fault halted the server. It then waits only until no reading is critical. */
   readonly halt: RecordedHalt | null;
   readonly timeouts: RejoinTimeouts;
@@ -124,7 +126,7 @@ export class RejoinBackoff {
     const critical = state?.critical ?? this.recordedCritical(state);
     if (critical !== undefined) {
       this.stableSinceMs = null;
-      const override = overrideHint(critical.signal);
+      const override = overrideHint(this.options.site, critical.signal);
       this.setWait(`${WAIT_PREFIX}: ${critical.reason}. If the sensor is wrong, ${override}`, null);
       return this.logReminder();
     }

@@ -92,7 +92,12 @@ async function boardGauges(): Promise<Pick<ServerView, 'flash' | 'board'>> {
     boards: { setLocalState: () => undefined, hasHealthyCandidate: () => false, rejoinWait: null },
     clock: new VirtualClock(),
     log,
-    config: { isObserver: false, faults: DEFAULT_FAULT_RULES },
+    config: {
+      file: 'zoo.cfg',
+      installation: 'manual',
+      isObserver: false,
+      faults: DEFAULT_FAULT_RULES,
+    },
     rejoinTimeouts: REJOIN_TIMEOUTS,
     server: {
       role: 'following',

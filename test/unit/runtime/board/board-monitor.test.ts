@@ -37,7 +37,7 @@ class Fixture {
       faults: this.faults,
       rejoinTimeouts: REJOIN_TIMEOUTS,
       log: this.log,
-      config: { isObserver, faults: DEFAULT_FAULT_RULES },
+      config: { file: 'zoo.cfg', installation: 'manual', isObserver, faults: DEFAULT_FAULT_RULES },
       boards: {
         setLocalState: (state) => {
           this.reported = state;
