@@ -241,8 +241,8 @@ export class WritesDroppedError extends StorageError {
     super(
       'WritesDroppedError',
       `the disk does not store writes: ${file} still has its old contents`,
-      'Worn-out SD cards become read-only in this way. Replace the disk and start this server ' +
-        'with an empty dataDir: it then copies everything from the leader',
+      'Worn-out SD cards become read-only in this way. Replace the disk: see ' +
+        'docs/operate/recovery.md, "Replacing a disk"',
     );
   }
 }

@@ -86,7 +86,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   row(
     'invalidInvocation',
     'the arguments or the configuration are invalid',
-    'fix the reported error; `picket check FILE` lists all configuration errors',
+    'fix the reported error; `picket check` lists all configuration errors',
   ),
   row(
     'dataDir',
@@ -164,12 +164,12 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   row(
     'cardFailed',
     'the disk has failed since the board booted, so the server refuses to use it',
-    'replace the disk or SD card; if it is in fact healthy, run `picket board --clear`',
+    'replace the disk or SD card; if it is in fact healthy, run `sudo picket board --clear`',
   ),
   row(
     'lostWrites',
     'this server holds acknowledged writes that the ensemble has lost; its data is unchanged',
-    'list the writes with the command in the log, then run `picket set-aside`',
+    'list the writes with the command in the log, then run `sudo picket set-aside`',
   ),
   row(
     'impaired',

@@ -79,7 +79,7 @@ export function* boardFindings(board: BoardInspection, local: LocalServer): Find
   const fault = new RunDirectoryFaultStore(local.config.dataDir).read();
   if (fault?.cause === 'card') {
     const text = `the disk has failed since this board booted: ${fault.reason}`;
-    const remedy = `${DISK_REMEDY}. If it is in fact healthy, run picket board --clear`;
+    const remedy = `${DISK_REMEDY}. If it is in fact healthy, run: sudo picket board --clear`;
     yield finding('error', 'disk-failed', text, remedy);
   } else if (fault !== null && fault.returnedAtSeconds === null) {
     const remedy = (fault.cause === 'power' ? UPS_REMEDY : REMEDIES[fault.cause]) ?? FAULT_REMEDY;

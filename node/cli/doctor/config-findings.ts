@@ -30,7 +30,10 @@ export function* configFindings({ config, findings, ownSid }: ConfigReadResult):
   for (const problem of findings.problems) yield toFinding(problem, ['error', 'config']);
   for (const warning of findings.warningDetails) {
     const isOwnSidMissing = ownSid === 'elsewhere' && canonicalKey(warning.key) === 'dataDir';
-    const remedy = 'create dataDir or mount its disk, and write the server id into its myid file';
+    const remedy =
+      config.installation === 'manual'
+        ? 'create dataDir or mount its disk, and write the server id into its myid file'
+        : 'mount its disk. If the data is lost, see docs/operate/recovery.md, "Replacing a disk"';
     const rating: Rating | null = isOwnSidMissing
       ? ['error', 'config', remedy]
       : rate(warning, config);

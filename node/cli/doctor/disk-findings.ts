@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import { type Findings, finding } from '../../admin/health/finding.ts';
+import { boardCommand } from '../../config/remedies.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { listDamagedFiles, readRepairCount } from '../../log/damaged-files.ts';
@@ -71,7 +72,8 @@ export function* dataFindings({ config, isRunning }: LocalServer): Findings {
     const text =
       `${config.file} makes this server standalone, but its data is from an ensemble with the ` +
       `voters ${formatVoters(voters)}`;
-    const remedy = 'restore the server.N lines, or else run picket members --forget';
+    const forget = boardCommand(config, 'members --forget');
+    const remedy = `restore the server.N lines, or else run: ${forget}`;
     yield finding('error', 'members-differ', text, remedy);
   } else if (config.servers.length === 0 && statOf(path.join(config.dataDir, MY_ID_FILE_NAME))) {
     const text =

@@ -3,6 +3,7 @@
 import net from 'node:net';
 import process from 'node:process';
 import { formatHostPort } from '../../client/connect-string.ts';
+import { boardCommand } from '../../config/remedies.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
@@ -101,7 +102,7 @@ export async function invite(
   clearTimeout(timer);
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
   await queue;
-  print(board.withConfigOption(`The invitation ${reason}. To add more boards, run picket invite.`));
+  print(`The invitation ${reason}. To add more boards, run: ${boardCommand(board, 'invite')}`);
   if (isOutdated()) return;
   await updateMembers(board);
   print(...(await summarize(board, await accessEnsemble(board))));

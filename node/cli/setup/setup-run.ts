@@ -1,6 +1,7 @@
 /** Error handling and retries for the setup commands. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ConfigError } from '../../config/config-error.ts';
+import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { parseDomains } from '../../config/keys/domain-keys.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
@@ -24,7 +25,12 @@ export function runSetup(
     const board = new LocalBoard(name, file);
     await work(board).catch((error: unknown) => {
       const { message, exitCode } = toFailure(error);
-      throw new CommandError(board.withConfigOption(message), exitCode);
+      // Only root may use the package's files.
+      const text =
+        board.file === CONFIG_DEFAULT
+          ? message.replace(/\b(run|use|with) picket /gi, '$1 sudo picket ')
+          : board.withConfigOption(message);
+      throw new CommandError(text, exitCode);
     });
     return ExitCode.ok;
   });

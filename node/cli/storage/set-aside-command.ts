@@ -1,16 +1,21 @@
 /** `picket set-aside FILE`: lets a stopped server join its ensemble empty. */
 
 import process from 'node:process';
-import { loadConfigFile } from '../../config/load-config.ts';
+import { loadConfigFile, readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { printableLines } from '../../core/printable.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { findLocalServer } from '../../management/board/local-server.ts';
 import { withPicketInvocation } from '../../management/command/invocation.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
 import { lockAndSetAside, type MovedData } from '../../offline/set-aside.ts';
 import { predictStartAfter } from '../../offline/start-prediction.ts';
 import { formatObstacle, type StartDecision } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+
+/** A server that was removed would copy the tree, but never become a member. */
+const REJOIN_ADVICE =
+  'If the ensemble no longer lists this board, invite it instead, on a member: sudo picket invite';
 
 export function runSetAside(file: string, wantsNewEnsemble: boolean): Promise<number> {
   return runTool('set-aside', async () => {
@@ -38,10 +43,15 @@ function describeMove(
   ];
 }
 
-function describeStart({ mode }: PeerConfig, start: StartDecision): string {
-  if ('reason' in start) return `The server cannot serve yet: ${formatObstacle(start)}.`;
+function describeStart({ file, mode, installation }: PeerConfig, start: StartDecision): string {
+  if ('reason' in start) return `The server cannot serve yet: ${formatObstacle(start)}`;
   if (mode === 'standalone') return 'This server is standalone, so it starts with an empty tree.';
-  return start.kind === 'found' && start.isAlone
-    ? 'This server is the only voter, so it starts a new ensemble with an empty tree.'
-    : 'Start the server. It copies the tree from the leader of its ensemble.';
+  if (start.kind === 'found' && start.isAlone)
+    return 'This server is the only voter, so it starts a new ensemble with an empty tree.';
+  const { unit } = findLocalServer(readConfig(readConfigText(file), { file }), undefined);
+  const command = unit
+    ? 'sudo systemctl start picket'
+    : withPicketInvocation(`picket server ${shellQuote(file)}`);
+  const advice = `The server copies the tree from the leader once you start it: ${command}`;
+  return installation === 'init' ? `${advice}\n${REJOIN_ADVICE}` : advice;
 }

@@ -1,6 +1,7 @@
 /** Examines data that recovery has rejected, to decide whether to repair it. It writes nothing. */
 import path from 'node:path';
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
+import { boardCommand } from '../../config/remedies.ts';
 import { membersIn } from '../../core/zab/journal-record.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { parseVoterList } from '../../core/zab/voter-list.ts';
@@ -48,7 +49,8 @@ export function refuseRepair(disk: Disk, config: PeerConfig, damage: Damage): Er
   const obstacle = findObstacle(disk, config);
   if (!config.repair.isEnabled) {
     const hint = 'With picket.repair=true, the server repairs such damage by itself';
-    return obstacle === null ? new NotRepairedError(damage, hint) : damage;
+    const remedy = `To copy the leader's data now, run: ${boardCommand(config, 'set-aside')}`;
+    return obstacle === null ? new NotRepairedError(damage, hint, remedy) : damage;
   }
   if (obstacle === null) return null;
   // Setting the data aside would let the failing disk vote again.
