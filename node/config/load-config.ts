@@ -182,7 +182,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     ...readClientLimits(settings),
     ...readThrottles(settings),
     ...readElection(settings),
-    ...readAccess(settings),
+    ...readAccess(settings, installationOf(text)),
     sasl: readSasl(settings),
     ...readDataRules(settings),
     hasAuditLog: settings.flag('audit.enable', false),

@@ -10,6 +10,7 @@ import {
 } from '../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../core/zab/membership/server-line.ts';
 import type { PeerConfig } from './peer-config.ts';
+import { boardCommand, playbookCommand } from './remedies.ts';
 
 /** The configuration of a server once `members` is in force. */
 export function withMembers(config: PeerConfig, members: Membership): PeerConfig {
@@ -55,8 +56,10 @@ export function describeOverride(file: PeerConfig, inForce: Membership): string 
   if (findServer(inForce, file.sid) === undefined) {
     return `${text}; server ${file.sid} is not among them, and runs as a non-voting follower`;
   }
-  const how = file.voters.max > 0 ? ' (picket invite does so)' : '';
-  const update = `update the file${how}, because it applies again after a disk replacement`;
+  let how = file.voters.max > 0 ? `: ${boardCommand(file, 'invite --for 1')}` : '';
+  if (file.installation === 'ansible')
+    how = `. Correct the inventory, and run: ${playbookCommand('site')}`;
+  const update = `update the file, because it applies again after a disk replacement${how}`;
   const commands = inForce.servers.flatMap(({ sid, host, role }) => {
     const line = findServer(file, sid);
     return line === undefined || line.host === host ? [] : replaceCommand({ ...line, role });

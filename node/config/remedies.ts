@@ -2,10 +2,12 @@
 import path from 'node:path';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { CONFIG_DEFAULT } from './default-config.ts';
-import type { PeerConfig } from './peer-config.ts';
 
 /** The board on which a remedy is to run. */
-export type Site = Pick<PeerConfig, 'file' | 'installation'>;
+export interface Site {
+  readonly file: string;
+  readonly installation: 'init' | 'ansible' | 'manual';
+}
 
 const TAKES_FILE_ARGUMENT = /^(check|doctor|recover|server|set-aside)\b/;
 

@@ -10,14 +10,14 @@ import { readLogins, readProviders } from './login-keys.ts';
 
 type Access = Pick<PeerConfig, 'skipAcl' | 'digestAlgorithm' | 'superDigest' | 'logins'>;
 
-export function readAccess(settings: Settings): Access {
+export function readAccess(settings: Settings, installation: PeerConfig['installation']): Access {
   const hasDigest = isDigestEnabled(settings);
   const algorithm = readAlgorithm(settings);
   return {
     skipAcl: readSkipAcl(settings),
     digestAlgorithm: hasDigest ? algorithm.hash : null,
     superDigest: readSuperDigest(settings, algorithm),
-    logins: readLogins(settings, hasDigest),
+    logins: readLogins(settings, hasDigest, installation),
   };
 }
 

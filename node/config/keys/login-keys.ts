@@ -52,7 +52,7 @@ const PROVIDER_SCHEMES: ReadonlyMap<string, string> = new Map([
 export function readLogins(
   settings: Settings,
   hasDigest: boolean,
-  installation: Site['installation'] = 'manual',
+  installation: Site['installation'],
 ): LoginConfig {
   const hasTlsPort =
     ['secureClientPort', 'picket.isos.securePort'].some((key) => settings.get(key) !== undefined) ||
