@@ -3,6 +3,7 @@
  * port, but separate keys expose them to the network: `admin.serverAddress` and `picket.page`.
  */
 import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
+import { type Site as BoardSite, playbookCommand, settingRemedy } from '../config/remedies.ts';
 import { errorCode } from '../core/system-error.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { HttpError } from '../http/http-error.ts';
@@ -11,7 +12,7 @@ import { isLoopback } from '../net/names.ts';
 import { SNAPSHOT_COMMAND_NAMES } from './commands/command-site.ts';
 
 export class AdminSite implements Site {
-  private readonly config: AdminConfig;
+  private readonly config: AdminConfig & BoardSite;
   private readonly commands: Site;
   private readonly loadWebUi: () => Promise<Site>;
   private readonly onInsecureRequest: () => void;
@@ -20,7 +21,7 @@ export class AdminSite implements Site {
 
   /** `loadWebUi` runs on the first web UI request, so health checks never load the web UI. */
   constructor(
-    config: AdminConfig,
+    config: AdminConfig & BoardSite,
     commands: Site,
     loadWebUi: () => Promise<Site>,
     onInsecureRequest: () => void,
@@ -86,8 +87,8 @@ export class AdminSite implements Site {
     const { address, page } = this.config;
     const areExposed = address !== undefined && address !== 'localhost' && !isLoopback(address);
     if (source.isLoopback || areExposed || !isOnNetwork(page)) return;
-    const remedy = 'set admin.serverAddress=0.0.0.0 in zoo.cfg to allow remote access';
-    throw new HttpError(403, `The commands are available only on localhost; ${remedy}.`);
+    const remedy = `for remote access, ${settingRemedy(this.config, 'admin.serverAddress=0.0.0.0')}`;
+    throw new HttpError(403, `The commands are available only on localhost; ${remedy}`);
   }
 
   private checkWebUiAccess({ source, method }: Exchange): void {
@@ -96,13 +97,19 @@ export class AdminSite implements Site {
       throw new HttpError(404, `The web UI is off (picket.page); commands are at ${commandUrl}.`);
     }
     if (page === 'local' && !source.isLoopback) {
-      const remedy = 'set picket.page=read or write in zoo.cfg to allow remote and proxied access';
-      throw new HttpError(404, `The web UI is available only on localhost; ${remedy}.`);
+      const remedy = `for remote and proxied access, ${pageRemedy(this.config, 'read')}`;
+      throw new HttpError(404, `The web UI is available only on localhost; ${remedy}`);
     }
     if (page === 'read' && method !== 'GET') {
-      throw new HttpError(403, 'The web UI is read-only; set picket.page=write in zoo.cfg.');
+      throw new HttpError(403, `The web UI is read-only; ${pageRemedy(this.config, 'write')}`);
     }
   }
+}
+
+function pageRemedy(site: BoardSite, mode: AdminConfig['page']): string {
+  return site.installation === 'ansible'
+    ? `set picket_page=${mode} in the inventory, and run: ${playbookCommand('site')}`
+    : settingRemedy(site, `picket.page=${mode}`);
 }
 
 function explainUpgrade(error: unknown): never {

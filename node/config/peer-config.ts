@@ -21,6 +21,7 @@ import type {
   ThrottleRules,
 } from './keys/throttle-rules.ts';
 import type { Password, TlsConfig } from './keys/tls-keys.ts';
+import type { Site } from './remedies.ts';
 
 export type { Membership, ServerSpec };
 
@@ -201,7 +202,7 @@ export interface PeerConfig extends Membership {
   /** The text of the file, which may contain passwords. */
   readonly fileText?: Password;
   /** Who maintains the file. The playbooks may adopt that of `picket init` or `picket join`. */
-  readonly installation: 'init' | 'ansible' | 'manual';
+  readonly installation: Site['installation'];
   /** `picket leave` has turned the server lines into comments, and the file has no new ones. */
   readonly hasLeft: boolean;
   /** Memory limit for the tree. The leader rejects requests that would exceed it. */

@@ -3,12 +3,12 @@
  * queried only while somebody looks, so that an idle board pays nothing.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Verdict } from '../admin/health/finding.ts';
 import type { ServerView } from '../admin/view/view-types.ts';
 import { type BrdsResponse, brdsResponse } from '../admin/words/boards.ts';
 import { createDial } from '../client/dial.ts';
 import type { Endpoint } from '../client/transport.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
+import type { Verdict } from '../core/boards/finding.ts';
 import { assess, queryMembers, type Responses } from '../ensemble/ensemble-status.ts';
 import { judge } from '../ensemble/health/verdict.ts';
 

@@ -65,7 +65,13 @@ export class HttpServices {
     const onInsecureRequest = (): void => {
       counters.insecure_admin_count += 1;
     };
-    const site = new AdminSite(config, commands, () => this.loadWebUi(changes), onInsecureRequest);
+    const { file, installation } = this.parts.runtime.config;
+    const site = new AdminSite(
+      { ...config, file, installation },
+      commands,
+      () => this.loadWebUi(changes),
+      onInsecureRequest,
+    );
     return this.serve(site, { idleTimeoutMs: config.idleTimeoutMs });
   }
 

@@ -5,12 +5,12 @@
  */
 
 import type { BoardView } from '../../core/boards/board-report.ts';
+import type { Verdict } from '../../core/boards/finding.ts';
 import type { VoterStatus } from '../../core/boards/self-care.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
 import type { RegistryElement } from '../../isos/api-types.ts';
 import type { PeerEvent, RefusalGroup } from '../events/peer-event.ts';
-import type { Verdict } from '../health/finding.ts';
 
 export interface CurrentUser {
   readonly user: string | null;

@@ -1,8 +1,9 @@
 /** The web UI's dependencies. */
+
+import type { Verdict } from '../../core/boards/finding.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { InProcessClients } from '../../sessions/in-process-clients.ts';
 import type { EventLog } from '../events/event-log.ts';
-import type { Verdict } from '../health/finding.ts';
 import type { ServerView } from '../view/view-types.ts';
 import type { ChangeLog } from './history/change-log.ts';
 import type { SampleLog } from './history/sample-log.ts';

@@ -7,9 +7,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { type Finding, type Findings, finding } from '../../admin/health/finding.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { type Finding, type Findings, finding } from '../../core/boards/finding.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { accessErrorCode, isOwnFolder, listAncestors } from '../../log/denied-access.ts';

@@ -1,6 +1,6 @@
 /** Finds members that are not where their server line leads: renames and outdated addresses. */
 import net from 'node:net';
-import { type Finding, finding } from '../../admin/health/finding.ts';
+import { type Finding, finding } from '../../core/boards/finding.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { readOrEmpty } from '../../formats/optional-files.ts';

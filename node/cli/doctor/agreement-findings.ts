@@ -1,9 +1,9 @@
 /** The comparisons between servers that need this board's name lookups or its clock. */
 
-import { type Findings, finding } from '../../admin/health/finding.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
 import { serverLinesRemedy } from '../../config/remedies.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { collect, describe, differs, type Reports } from '../../ensemble/health/reports.ts';
 import { serversOf, versionOf } from '../../ensemble/reported-members.ts';

@@ -1,12 +1,12 @@
 /** Checks that the ensemble has backups, and their age and place. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Findings, finding } from '../../admin/health/finding.ts';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../config/remedies.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
 import {
   BACKUP_SETTINGS,

@@ -1,7 +1,7 @@
 /** Finds files that have changed since the server read them. */
 import path from 'node:path';
-import { type Findings, finding } from '../../admin/health/finding.ts';
 import { boardCommand } from '../../config/remedies.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';

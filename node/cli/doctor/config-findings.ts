@@ -2,17 +2,17 @@
  * Converts the findings of `picket check`, with severities that reflect their effect on this board.
  */
 
+import { type ConfigProblem, formatProblem } from '../../config/config-error.ts';
+import { canonicalKey, findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
 import {
   type Finding,
   type FindingCode,
   type Findings,
   finding,
   type Severity,
-} from '../../admin/health/finding.ts';
-import { type ConfigProblem, formatProblem } from '../../config/config-error.ts';
-import { canonicalKey, findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
-import type { ConfigReadResult } from '../../config/load-config.ts';
-import type { PeerConfig } from '../../config/peer-config.ts';
+} from '../../core/boards/finding.ts';
 import { domainLines } from '../check/check-command.ts';
 import { powerWarnings } from '../check/power-warnings.ts';
 

@@ -3,8 +3,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
-import { type Findings, finding } from '../../admin/health/finding.ts';
 import { boardCommand } from '../../config/remedies.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { listDamagedFiles, readRepairCount } from '../../log/damaged-files.ts';

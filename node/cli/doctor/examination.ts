@@ -1,16 +1,16 @@
 /** Runs all checks of `picket doctor`, and assembles the report that `--json` prints. */
 
+import type { Endpoint } from '../../client/transport.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { BoardRole } from '../../core/boards/board-report.ts';
 import {
   type Finding,
   type FindingCode,
   type Findings,
   finding,
   rankFindings,
-} from '../../admin/health/finding.ts';
-import type { Endpoint } from '../../client/transport.ts';
-import { ConfigError } from '../../config/config-error.ts';
-import type { ConfigReadResult } from '../../config/load-config.ts';
-import type { BoardRole } from '../../core/boards/board-report.ts';
+} from '../../core/boards/finding.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import type { TimeoutStatus } from '../../core/zab/heartbeats.ts';
 import { findProblems } from '../../ensemble/health/problems.ts';

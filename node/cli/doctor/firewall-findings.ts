@@ -5,7 +5,7 @@
  * individually, not evaluated as a chain.
  */
 
-import { type Findings, finding } from '../../admin/health/finding.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import { isEnsembleHealthy, type Survey } from '../../management/members/survey.ts';
 

@@ -1,7 +1,7 @@
 /** Finds that this board has no usable address, as after a blackout that keeps the router off. */
 import fs from 'node:fs';
 import net from 'node:net';
-import { type Finding, finding } from '../../admin/health/finding.ts';
+import { type Finding, finding } from '../../core/boards/finding.ts';
 import type { Member, Survey } from '../../management/members/survey.ts';
 import { isInSubnet, isLinkLocal } from '../../names/interfaces.ts';
 import { isMdnsName } from '../../names/mdns.ts';

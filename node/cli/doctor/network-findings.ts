@@ -1,12 +1,12 @@
 /** Diagnoses problems with host names, server ids and ports from the results of survey.ts. */
 
-import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { newCardRemedy } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
 import { isStandalone } from '../../ensemble/reported-members.ts';

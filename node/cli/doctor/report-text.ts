@@ -1,7 +1,7 @@
 /** The text output of `picket doctor`: the findings, and then what was measured. */
 
-import type { Finding } from '../../admin/health/finding.ts';
 import { formatHeartbeatTimeout } from '../../core/boards/board-format.ts';
+import type { Finding } from '../../core/boards/finding.ts';
 import { printable } from '../../core/printable.ts';
 import { formatReading } from '../board/board-text.ts';
 import { formatTable } from '../common/table-lines.ts';

@@ -1,10 +1,10 @@
 /** Explains the state of the local server's process and ports, and of its broker. */
 
 import { hostLockName } from '../../../firmware-host/host/host-lock.ts';
-import { type Findings, finding } from '../../admin/health/finding.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import { boardCommand, upgradeRemedy } from '../../config/remedies.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { softwareOf } from '../../ensemble/query-server.ts';
 import { attempt, readOrEmpty } from '../../formats/optional-files.ts';

@@ -1,7 +1,7 @@
 /** Finds Wi-Fi power saving on the interfaces that carry the traffic between servers. */
 import fs from 'node:fs';
 import os from 'node:os';
-import { type Findings, finding } from '../../admin/health/finding.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { outputOf } from '../../management/board/local-server.ts';
 import type { Survey } from '../../management/members/survey.ts';

@@ -1,16 +1,16 @@
 /** The text output of `picket status`: the verdict, a table of the boards, notes and problems. */
 
-import {
-  type Finding,
-  SEVERITY_LABELS,
-  splitCommands,
-  type Verdict,
-} from '../../admin/health/finding.ts';
 import { parseSrvr } from '../../client/srvr-response.ts';
 import { formatAge, formatHeartbeatTimeout } from '../../core/boards/board-format.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import {
+  type Finding,
+  SEVERITY_LABELS,
+  splitCommands,
+  type Verdict,
+} from '../../core/boards/finding.ts';
 import { formatVoterStatus } from '../../core/boards/self-care-format.ts';
 import { bridgeNotes } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';

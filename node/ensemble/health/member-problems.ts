@@ -1,5 +1,5 @@
 /** Problems with who belongs to the ensemble, and whether enough of them serve. */
-import { type Findings, finding } from '../../admin/health/finding.ts';
+
 import { findSimilarDomains } from '../../config/keys/domain-keys.ts';
 import {
   boardCommand,
@@ -14,6 +14,7 @@ import {
   formatServers,
   formatSharedDomain,
 } from '../../core/boards/domains.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { explainIdConflict } from '../../net/peer/election-identity.ts';

@@ -1,5 +1,5 @@
 /** The one list of an ensemble's problems, which `status`, `doctor` and the web UI show. */
-import { type Finding, rankFindings } from '../../admin/health/finding.ts';
+import { type Finding, rankFindings } from '../../core/boards/finding.ts';
 import { memberProblems } from './member-problems.ts';
 import type { Reports } from './reports.ts';
 import { serverProblems } from './server-problems.ts';

@@ -1,10 +1,10 @@
 /** Problems of single servers: their boards, data, certificates, memory and MQTT bridges. */
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
-import { type Findings, finding } from '../../admin/health/finding.ts';
 import { boardCommand, settingRemedy } from '../../config/remedies.ts';
 import { explainVolatileStorage } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
+import { type Findings, finding } from '../../core/boards/finding.ts';
 import { formatRestartRisk } from '../../core/boards/self-care-format.ts';
 import { describeRetained } from '../../core/bridge-report.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';

@@ -1,5 +1,5 @@
 /** Compares the servers' settings, users, keys and versions. */
-import { type Finding, type Findings, finding } from '../../admin/health/finding.ts';
+
 import { NOT_SET, SET } from '../../config/config-text.ts';
 import { hasTrait } from '../../config/keys/key-traits.ts';
 import {
@@ -11,6 +11,7 @@ import {
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { type Finding, type Findings, finding } from '../../core/boards/finding.ts';
 import {
   collect,
   describe,

@@ -1,6 +1,7 @@
 /** The verdict on an ensemble's health, which heads `picket status` and the web UI. */
-import type { Finding, FindingCode, Verdict } from '../../admin/health/finding.ts';
+
 import { toleranceText } from '../../core/boards/board-format.ts';
+import type { Finding, FindingCode, Verdict } from '../../core/boards/finding.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import type { Assessment } from '../ensemble-status.ts';
 import { findProblems } from './problems.ts';

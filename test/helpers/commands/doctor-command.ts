@@ -1,7 +1,7 @@
 /** Runs `picket doctor` as a subprocess, and checks the finding that it ranks first. */
 import assert from 'node:assert/strict';
-import type { FindingCode } from '../../../node/admin/health/finding.ts';
 import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
+import type { FindingCode } from '../../../node/core/boards/finding.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { until } from '../system/processes.ts';
 import { MAIN, runPicket } from './run-picket.ts';

@@ -10,7 +10,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, before, describe, it } from 'node:test';
-import type { FindingCode } from '../../../node/admin/health/finding.ts';
+import type { FindingCode } from '../../../node/core/boards/finding.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
 import { awaitFirstFinding, doctorReport } from '../../helpers/commands/doctor-command.ts';
 import { REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';

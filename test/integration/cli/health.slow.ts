@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import type { Finding, Verdict } from '../../../node/admin/health/finding.ts';
+import type { Finding, Verdict } from '../../../node/core/boards/finding.ts';
 import { connect } from '../../../node/library/index.ts';
 import { withLogin } from '../../helpers/admin/admin-port.ts';
 import { WebUiClient } from '../../helpers/admin/web-ui.ts';
@@ -46,12 +46,12 @@ async function webVerdict(board: SetupBoard, isLoggedIn = true): Promise<Verdict
 async function awaitProblem(board: SetupBoard, code: string, text: RegExp): Promise<string[]> {
   const find = (all: readonly Finding[]) =>
     all.find((it) => it.code === code && text.test(it.text));
-  const status = await awaitStatus(board, text);
   const verdict = await until(`${text} in the web UI`, WAIT_MS, async () => {
     const it = await webVerdict(board);
-    return find(it.findings) !== undefined && it;
+    if (find(it.findings) === undefined) return false;
+    return (await awaitStatus(board, text)).startsWith(`${it.title}. ${it.text}`) && it;
   });
-  assert.ok(status.startsWith(verdict.title) && verdict.severity !== null, status);
+  assert.notEqual(verdict.severity, null);
   const { stdout } = await runPicket(['doctor', '--json', board.file]);
   const { findings } = JSON.parse(asInstalled(stdout));
   assert.equal(find(findings)?.remedy, find(verdict.findings)?.remedy, JSON.stringify(findings));
@@ -149,6 +149,7 @@ test('a lost quorum, a split brain, and a lost board that returns', async () => 
 
   await c.server?.stop();
   await b.restart();
+  await awaitStatus(a, /^Healthy/);
   const [leave, ...join] = await awaitProblem(b, 'foreign-data', /a recovery has replaced with/);
   await paste(b, leave);
   await rejoin(b, a, join);

@@ -16,7 +16,7 @@ import {
   startAll,
   writeTo,
 } from '../../helpers/commands/recover-command.ts';
-import { runPicket } from '../../helpers/commands/run-picket.ts';
+import { asInstalled, runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
 import { serverLines } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
@@ -28,7 +28,6 @@ import {
 } from '../../helpers/servers/reconfigurable.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { until } from '../../helpers/system/processes.ts';
-import { asInstalled } from '../../helpers/commands/run-picket.ts';
 
 const WAIT_MS = 30_000;
 const { ok, invalidInvocation, notRecovered } = ExitCode;

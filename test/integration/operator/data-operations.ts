@@ -81,7 +81,11 @@ export const bringBack: Operation = (site) => {
       former.intact.delete(board);
       await board.setCable(true);
       await site.start(board);
-      await awaitStatus(site, board, /a recovery has replaced.*picket\S* (set-aside|recover|leave)/);
+      await awaitStatus(
+        site,
+        board,
+        /a recovery has replaced.*picket\S* (set-aside|recover|leave)/,
+      );
     }
   };
   return returning.length === 0 ? [] : [choice([], run)];

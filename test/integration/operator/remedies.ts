@@ -1,10 +1,10 @@
 /** Reads the messages of servers and commands, and does what they recommend. */
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { TOO_MANY_REPAIRS } from '../../../node/log/damaged-files.ts';
+import { asInstalled } from '../../helpers/commands/run-picket.ts';
 import type { Board, CommandResult } from './board.ts';
 import { completeJoin, JOIN_OBSTACLE } from './setup-commands.ts';
 import { expectSuccess, linesOf, type Members, type Site } from './site.ts';
-import { asInstalled } from '../../helpers/commands/run-picket.ts';
 
 /** A server logs its reason after 3 s. An earlier one may describe an election in progress. */
 const ADVICE_AFTER_MS = 3000;

@@ -1,8 +1,8 @@
 /** The list of problems and the verdict that `status`, `doctor` and the web UI share. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { splitCommands } from '../../../node/admin/health/finding.ts';
 import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
+import { splitCommands } from '../../../node/core/boards/finding.ts';
 import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
 import { assess } from '../../../node/ensemble/ensemble-status.ts';
 import { findProblems } from '../../../node/ensemble/health/problems.ts';

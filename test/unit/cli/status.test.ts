@@ -13,8 +13,8 @@ import { LAGGING } from '../../../node/core/zab/leader/catch-up.ts';
 import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
 import { assess } from '../../../node/ensemble/ensemble-status.ts';
 import { judge } from '../../../node/ensemble/health/verdict.ts';
-import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 import { picketInvocation } from '../../../node/management/command/invocation.ts';
+import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
 

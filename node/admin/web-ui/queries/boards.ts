@@ -1,7 +1,7 @@
 /** Builds the web UI's board state from this server's local knowledge. */
 import { formatCriticalDomain, formatSharedDomain } from '../../../core/boards/domains.ts';
+import type { Verdict } from '../../../core/boards/finding.ts';
 import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
-import type { Verdict } from '../../health/finding.ts';
 import type { BoardsResponse } from '../api-types.ts';
 import type { WebUiDependencies } from '../dependencies.ts';
 

@@ -1,7 +1,7 @@
 /** The ensemble's problems, each with its remedy. */
 import type { VNode } from 'preact';
+import { type Finding, SEVERITY_LABELS, splitCommands } from '../../../../core/boards/finding.ts';
 import { printable } from '../../../../core/printable.ts';
-import { type Finding, SEVERITY_LABELS, splitCommands } from '../../../health/finding.ts';
 import { toSentence } from '../parts/format.ts';
 import { SEVERITY_TONES } from './health.ts';
 
