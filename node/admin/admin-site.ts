@@ -87,8 +87,11 @@ export class AdminSite implements Site {
     const { address, page } = this.config;
     const areExposed = address !== undefined && address !== 'localhost' && !isLoopback(address);
     if (source.isLoopback || areExposed || !isOnNetwork(page)) return;
-    const remedy = `for remote access, ${settingRemedy(this.config, 'admin.serverAddress=0.0.0.0')}`;
-    throw new HttpError(403, `The commands are available only on localhost; ${remedy}`);
+    const remedy = settingRemedy(this.config, 'admin.serverAddress=0.0.0.0');
+    throw new HttpError(
+      403,
+      `The commands are available only on localhost; to open them, ${remedy}`,
+    );
   }
 
   private checkWebUiAccess({ source, method }: Exchange): void {

@@ -35,5 +35,6 @@ export async function queryRefusalReason(
   // A server that is too far behind has a leader.
   const { leaderSid } = parseFields(reason ? await sendFourLetterWord('brds', request) : '');
   const detail = reason === undefined ? '' : ` (${printable(reason.slice(0, REASON_LENGTH_MAX))})`;
-  return `the server ${typeof leaderSid === 'number' ? 'is not serving' : 'has no quorum'}${detail}`;
+  const state = typeof leaderSid === 'number' ? 'is not serving' : 'has no quorum';
+  return `the server ${state}${detail}`;
 }

@@ -54,14 +54,16 @@ export function setAsideRemedy(site: Site): string {
  * the ensemble's kind of installation, and `own` is the board's.
  */
 export function rejoinRemedy(site: Site, isMember: boolean, own = site.installation): string {
-  const [setAside, leave] = ['set-aside', 'leave --local'].map((it) => boardCommand(site, it));
+  const setAside = boardCommand(site, 'set-aside');
+  const leave = boardCommand(site, 'leave --local');
+  const playbook = playbookCommand(isMember ? 'site' : 'reconfigure');
   switch (site.installation) {
     case 'init':
       return `run: ${leave}; then ${joinSteps(site, isMember)}`;
     case 'ansible':
       return (
-        `run: ${own === 'init' ? leave : `sudo systemctl stop picket && ${setAside}`}; then, with ` +
-        `the board in the inventory, run: ${playbookCommand(isMember ? 'site' : 'reconfigure')}`
+        `run: ${own === 'init' ? leave : `sudo systemctl stop picket && ${setAside}`}; then, ` +
+        `with the board in the inventory, run: ${playbook}`
       );
     case 'manual':
       return (

@@ -20,6 +20,7 @@ const OTHER_NAME =
   /(?:systemctl|journalctl|apt|apt-get|chown|dpkg|usermod|adduser|for)\b[\w :-]* $|(?:unit|user|group|service|package|-u|'m) $/;
 const MENTION =
   /(?:(?<![\w/.:=$-])picket|\$\{picketInvocation\(\)\}) ([a-z4][\w-]*)(?![\w-]|\.\w)((?: (?:\$\{[^}]*\}|[\w./=:<>[\]…-])+)*)/g;
+const BOARD_COMMAND = /boardCommand\(\s*[\w.]+,[^()`]*'([^']+)',?\s*\)/g;
 const IMPORT = /(?:import|const) \{([^}]*)\} (?:from |= await import\()'(\.[^']+)'/g;
 /** Arguments for other programs, their commands, decrements, and advice that checks `isFixed`. */
 const NO_ADVICE =
@@ -43,21 +44,25 @@ const EXEMPT: readonly RegExp[] = [
   /^node\/lab\/(?:report|boards)\//,
   /firewall-findings\.ts PORTS |connection-options\.ts OPTIONS /,
   // These name the command elsewhere in the message, or are printed only by that command.
-  / (?:missingJournalRemedy|explainOldCopy|lostWritesAdvice|exitCodeTable|NOT_CUT_HINT) /,
+  / (?:missingJournalRemedy|lostWritesAdvice|exitCodeTable|NOT_CUT_HINT) /,
+  / (?:ADD_USER|boardCommand|joinSteps|findPendingChange|describeTurningOn) /,
   /certs-report\.ts clientProperties /,
   // Errors in the value of an option, which only a command with that option can have.
   / ClientProperties | parseHosts --server/,
   / (?:resolveTarget --server|LOGIN_REMEDY --login-file)| loadTls /,
   / (?:findUser --user|explainIgnoredVariable --server)| DEFAULT_SETTINGS /,
-  /setup\/(?:local-board|init-command)\.ts \w+ --local/,
+  /\/(?:local-board|init-command)\.ts \w+ --local/,
   // An inviting board sends these to `picket join`.
-  /setup\/(?:admission|addresses|invite-command)\.ts \w+ --(?:address|replace)/,
+  /\/(?:admission|addresses|invite-command)\.ts \w+ --(?:address|replace)/,
 ];
 
 /** Removes comments, and joins string literals that are only split to fit the line. */
 function messagesOf({ name, text }: SourceFile): string {
   if (!/\.(?:tsx?|js)$/.test(name)) return text.replace(/^\s*#.*/gm, '');
-  return text.replace(/^\s*(?:\/\*[\s\S]*?\*\/|\/\/.*)/gm, '').replace(/['"`] \+\s+['"`]/g, '');
+  return text
+    .replace(/^\s*(?:\/\*[\s\S]*?\*\/|\/\/.*)/gm, '')
+    .replace(/['"`] \+\s+['"`]/g, '')
+    .replace(BOARD_COMMAND, 'picket $1;');
 }
 
 function subcommandOf(command: Command, name: string | undefined): Command | undefined {

@@ -214,7 +214,7 @@ interopTest(
     // A retry whose response is cut short keeps the notice.
     await ana.page.route('**/api/**', (route) => route.fulfill({ status: 401 }));
     for (const _ of [1, 2]) await ana.page.waitForRequest(/api\/live/);
-    assert.match(await ana.page.locator('main').innerText(), /requires a sasl login/);
+    await ana.expectText('This server requires a sasl login.', 'main');
     await ana.page.unroute('**/api/**');
     await ana.logIn();
     await ana.click('Edit ACL', 'Add a SASL user');

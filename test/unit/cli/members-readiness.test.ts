@@ -22,6 +22,7 @@ test('a new voter is not ready until the leader has tested its cluster key', asy
   const access = {
     findLeader: async () => ({ leader: { host: '127.0.0.1', port } }),
     query: async () => ({ mode: 'observer', boards: {} }),
+    target: {},
   } as unknown as EnsembleAccess;
   await assert.rejects(awaitDialable(access, server, 0), /not been dialed by the leader yet/);
   keyTestedSids.push(3);
@@ -45,6 +46,7 @@ test('a server that stops during a query is not mistaken for ZooKeeper', async (
   const toNewcomer = {
     findLeader: async () => ({ leader: { ...endpoint, port } }),
     query: () => queryEndpoint(endpoint),
+    target: {},
   } as unknown as EnsembleAccess;
   responses = [srvr('follower')];
   await assert.rejects(awaitDialable(toNewcomer, server, 0), /server 3 does not serve/);
@@ -57,6 +59,7 @@ test('a server that stops during a query is not mistaken for ZooKeeper', async (
   const toLeader = {
     findLeader: async () => ({ leader: endpoint }),
     query: async () => ({ endpoint, mode: 'follower', boards: { askedSid: 3, hasVote: true } }),
+    target: {},
   } as unknown as EnsembleAccess;
   responses = [srvr('leader')];
   await assert.rejects(awaitDialable(toLeader, server, 0), /more time with --wait/);
