@@ -150,7 +150,7 @@ test('a lost quorum, a split brain, and a lost board that returns', async () => 
   await c.server?.stop();
   await b.restart();
   await awaitStatus(a, /^Healthy/);
-  const [leave, ...join] = await awaitProblem(b, 'foreign-data', /a recovery has replaced with/);
+  const [leave, ...join] = await awaitProblem(b, 'foreign-data', /not serving: .* has replaced/);
   await paste(b, leave);
   await rejoin(b, a, join);
   await awaitStatus(a, new RegExp(`${NO_PROBLEM.source}.* 2 \\S+ (following|leading|observing)`));
