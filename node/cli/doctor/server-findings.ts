@@ -50,7 +50,11 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
   }
   yield* changeFindings(local, survey);
   const [running, installed] = [softwareOf(survey.own?.response), `Picket ${packageVersion()}`];
-  if (running !== undefined && running !== installed) {
+  // Servers that differ from each other have their own finding.
+  const isUniform = survey.members.every(
+    ({ contact }) => (softwareOf(contact?.response) ?? running) === running,
+  );
+  if (running !== undefined && running !== installed && isUniform) {
     const text = `the server runs ${running}, but this command is from ${installed}`;
     yield finding('warning', 'versions-differ', text, upgradeRemedy(config));
   }

@@ -3,7 +3,7 @@
 import { toleranceText } from '../../core/boards/board-format.ts';
 import type { Finding, FindingCode, Verdict } from '../../core/boards/finding.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
-import type { Assessment } from '../ensemble-status.ts';
+import type { Assessment, EnsembleStatus } from '../ensemble-status.ts';
 import { findProblems } from './problems.ts';
 
 /** For the problems that an ensemble can have while all its servers are healthy. */
@@ -26,7 +26,7 @@ export function judge(assessment: Assessment, showsPrivate = true): Verdict {
   if (isSplit || leaderSid === null) {
     const text = isSplit
       ? 'There is a split brain: two ensembles accept writes.'
-      : `No leader, so writes are unavailable. ${explainNoLeader(assessment)}`;
+      : explainNoLeader(assessment);
     return { title: 'Unhealthy', severity: 'error', text, findings };
   }
   const tolerance = mayFail === null ? '' : ` ${toleranceText(mayFail)}`;
@@ -45,18 +45,24 @@ function caveatOf({ severity, code }: Finding): string | never[] {
 function explainNoLeader({ status, reports }: Assessment): string {
   const [asked] = reports.views;
   const { own, others, remembered } = status.voters;
-  if (asked?.obstacle) return 'This server does not vote.';
+  // In these cases, the other servers may have a leader.
+  const alone = 'This server has no leader, and';
+  if (asked?.obstacle) return `${alone} does not vote.`;
   if (remembered.some((list) => list !== own))
-    return "The voters in this server's zoo.cfg differ from its last known voters.";
+    return `${alone} the voters in its zoo.cfg differ from its last known voters.`;
   if (others.length > 0 && status.reconfigured === undefined)
-    return 'The servers have different voters in their zoo.cfg.';
-  if (status.foreignServers) return 'The servers hold the data of different ensembles.';
+    return `${alone} the servers have different voters in their zoo.cfg.`;
+  if (status.foreignServers) return 'No leader: the servers hold the data of different ensembles.';
+  return `No leader, so writes are unavailable. ${describeQuorum(status, asked?.isFounding)}`;
+}
+
+function describeQuorum(status: EnsembleStatus, isFounding = false): string {
   const voters = status.boards.filter(({ isObserver }) => !isObserver);
   const count = voters.filter(({ role }) => !['offline', 'waiting', null].includes(role)).length;
   const online = `${count} of ${voters.length} voters ${count === 1 ? 'is' : 'are'} online`;
   const unchecked = voters.filter((it) => it.role === null && it.lookupProblem).length;
   if (unchecked > 0) return `${online}; ${unchecked} could not be checked.`;
-  if (status.hasGroups || voters.length === 0 || asked?.isFounding) return `${online}.`;
+  if (status.hasGroups || voters.length === 0 || isFounding) return `${online}.`;
   const missingCount = majorityVerifier(voters.map(({ sid }) => sid)).quorumSize - count;
   if (missingCount > 0) return `${online}; a quorum needs ${missingCount} more.`;
   if (voters.some((it) => it.dataProblem)) return `${online}, but some have damaged data.`;

@@ -162,7 +162,7 @@ export class LocalBoard {
     if (this.file === CONFIG_DEFAULT) return text;
     const commands =
       this.command === 'join'
-        ? /picket leave(?! --local on)/g
+        ? /picket leave(?! --local( on| --config|;))/g
         : /picket (init|invite|leave)(?! on)/g;
     return text.replace(commands, (it) => `${it} --config ${shellQuote(this.file)}`);
   }

@@ -25,14 +25,14 @@ import { until } from '../../helpers/system/processes.ts';
 const SIDS = [1, 2, 3, 4, 5];
 const SURVIVORS = [1, 4, 5];
 const ADVICE =
-  /bring back 1 of servers 2 and 3, which loses nothing\. If .* loses any acknowledged writes that only the missing servers have.* sudo .*?picket\S* recover (\S+)/;
+  /bring back 1 of servers 2 and 3, which loses nothing\. If .* loses any acknowledged writes that only the missing servers have.*?picket\S* recover (\S+)/;
 
 test('status and doctor name two ways out of a lost quorum', { timeout: 300_000 }, async (t) => {
   const ensemble = await startWithVoters(5, { clientAddresses: true, config: ['picket.voters=5'] });
   t.after(() => ensemble.stop());
   const status = async (sid: number): Promise<string> => {
     const server = `127.0.0.1:${ensemble.server(sid).clientPort}`;
-    return (await runPicket(['status', '--server', server])).stdout.replaceAll('\n', ' ');
+    return (await runPicket(['status', '--server', server])).stdout.replace(/\s+/g, ' ');
   };
   const copyData = (from: string, to: string): void => {
     for (const sid of SIDS) {

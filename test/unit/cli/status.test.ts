@@ -46,7 +46,10 @@ describe('picket status output', () => {
     assert.doesNotMatch(serving, /last served/);
     const boards = [boardStatus(1, { role: 'looking' }), boardStatus(2), boardStatus(3)];
     const looking = render(status({ voters, boards, leaderSid: null }), 1).join(' ');
-    assert.match(looking, /^Unhealthy\. No leader.* The voters in this server's zoo.cfg differ/);
+    assert.match(
+      looking,
+      /^Unhealthy\. This server has no leader, and the voters in its zoo.cfg differ/,
+    );
     assert.match(
       looking,
       /server 1 last served with the voters 1, 2, 3, 4, 5, and it needs a majority/,
