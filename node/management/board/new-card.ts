@@ -48,7 +48,17 @@ export async function refuseMemberAddress(
     if (await leadsHere(config, member)) return;
     const address = clientAddressOf(member, config.clientPort);
     const { mode, boards: view } = await queryEndpoint(address);
-    if (mode === undefined) return;
+    if (mode === undefined) {
+      // Its quorum may be only a power switch away.
+      if (!view?.hasVote || !(await listsThisServer(view.boards))) return;
+      throw new CommandError(
+        `this server would serve alone at a member's address, but ${formatHostPort(address)} ` +
+          "still has the ensemble's data, and waits for a quorum. Nothing was changed",
+        ExitCode.rejected,
+        'To abandon that data, stop the other servers for good. To keep it, follow the advice ' +
+          `of: picket status --server ${formatHostPort(address)}`,
+      );
+    }
     // Boards may have joined or left since the backup, so the current list counts.
     const isAlone = mode === 'standalone';
     const isMember = !isAlone && (await listsThisServer(view?.boards ?? inBackup));

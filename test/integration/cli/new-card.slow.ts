@@ -7,7 +7,7 @@ import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
-import { form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { awaitStatus, form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const SETTINGS = ['tickTime=200', 'initLimit=50', 'syncLimit=25', 'maxSessionTimeout=4000'];
@@ -43,6 +43,13 @@ describe('the new card of a member', () => {
     await card.refuses(`restore ${backup} --yes --manage-services`, ExitCode.rejected, REFUSAL);
     await card.refuses(`restore ${backup} --yes`, ExitCode.rejected, REFUSAL);
     await (await SetupBoard.create()).succeeds(`restore ${backup} --yes`);
+  });
+
+  it('takes no backup while the others only wait for a quorum', async (t) => {
+    await b.server?.stop();
+    t.after(() => b.restart().then(() => awaitStatus(a, /Leader: server/)));
+    await awaitStatus(a, /^Unhealthy/);
+    await card.refuses(`restore ${backup} --yes`, ExitCode.rejected, /waits for a quorum/);
   });
 
   it('imports no backup', async () => {
