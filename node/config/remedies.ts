@@ -75,7 +75,7 @@ export function rejoinRemedy(site: Site, isMember: boolean, own = site.installat
 
 export function newCardRemedy(site: Site): string {
   const steps = {
-    init: `install Picket on a new one, and ${joinSteps(site, true)}`,
+    init: `install Picket on a new one, do not start it, and ${joinSteps(site, true)}`,
     ansible: `insert a new one, and run: ${playbookCommand('site')}`,
     manual: 'see docs/operate/recovery.md, "Replacing a disk"',
   };

@@ -126,7 +126,7 @@ export function explainSuccessor(config: PeerConfig, successor: SuccessorEnsembl
       `${ensembleId}, as reported by server ${reportedBy}`,
     remedy: listsThisServer
       ? `to join it, run: ${recoverCommand(config)}`
-      : `to keep the data and become a new member, ${rejoinRemedy(config, false)}`,
+      : `to set the data aside and become a new member, ${rejoinRemedy(config, false)}`,
   };
 }
 
@@ -151,7 +151,7 @@ function explainOldCopy(config: PeerConfig, successor: SuccessorEnsemble): Obsta
     reason:
       `this server's ${OLD_COPY}, from before the ensemble changed its members, as reported by ` +
       `server ${successor.reportedBy}`,
-    remedy: `to keep the data and rejoin, ${rejoinRemedy(config, successor.listsThisServer)}`,
+    remedy: `to set it aside and rejoin, ${rejoinRemedy(config, successor.listsThisServer)}`,
     isOldCopy: true,
   };
 }

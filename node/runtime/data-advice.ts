@@ -58,6 +58,7 @@ function explainRecovery({ sid, relation }: RivalServer, site: Site): Advice | n
 export function explainSplitBrain(
   ownId: string | undefined,
   rivals: readonly RivalServer[],
+  ownSid: number,
 ): Advice {
   const ids = [...new Set(rivals.map(({ ensembleId }) => ensembleId))].join(' and ');
   const servers = formatServers(rivals.map(({ sid }) => sid));
@@ -72,12 +73,14 @@ export function explainSplitBrain(
     };
   }
   const related = rivals.find(({ relation }) => relation !== undefined);
-  const replacedId = related?.relation === 'successor' ? ownId : related?.ensembleId;
-  const side =
-    related === undefined ? 'one of them' : `${replacedId}, which a recovery has replaced`;
+  const [own, other] = [`${ownId} (with server ${ownSid})`, `${ids} (with ${servers})`];
+  const replaced = related?.relation === 'successor' ? own : other;
+  const side = related === undefined ? 'one of them' : `${replaced}, which a recovery has replaced`;
   return {
-    reason: `split brain: ensembles ${ownId} and ${ids} (${servers}) can both accept writes`,
-    remedy: `stop the servers of ${side}, and see docs/operate/recovery.md, "Split brain"`,
+    reason: `split brain: ensembles ${own} and ${other} can both accept writes`,
+    remedy:
+      `stop the servers of ${side}, and keep them stopped; then see docs/operate/recovery.md, ` +
+      '"Split brain"',
   };
 }
 

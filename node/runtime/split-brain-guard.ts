@@ -200,7 +200,9 @@ export class SplitBrainGuard {
     const { rivals } = this;
     if (rivals.length === 0 || this.hasLogged) return;
     this.hasLogged = true;
-    log.error(formatObstacle(explainSplitBrain(zab.ensembleId?.id, rivals)));
+    log.error(
+      formatObstacle(explainSplitBrain(zab.ensembleId?.id, rivals, this.options.config.sid)),
+    );
   }
 
   private probe(sids: readonly number[]): void {

@@ -188,6 +188,7 @@ function* peerPortFindings(member: Member, survey: Survey, local: LocalServer): 
   const role = board?.role ?? null;
   // The role `looking` does not count: a stopped server is still listed with it for some seconds.
   const isAlive = isSelf || hasResponded(contact) || isServingRole(role);
+  const newCard = survey.leaderView ? `; ${newCardRemedy(local.config)}` : '';
   const lastReport = board?.reason ? `; its last report: ${board.reason}` : '';
   const closed = (['election', 'quorum'] as const).filter((name) => ports[name] !== 'open');
   const closedPortsText = closed
@@ -203,17 +204,11 @@ function* peerPortFindings(member: Member, survey: Survey, local: LocalServer): 
     yield finding('error', 'peer-absent', text, RUN_DOCTOR_THERE);
   } else if (!isAlive && isSilent(member)) {
     const text = `${server} is unreachable: none of its ports answers${lastReport}`;
-    const newCard = survey.leaderView ? `; ${newCardRemedy(local.config)}` : '';
     const remedy = 'check that the board has power and a network link, its address, and firewalls';
     yield finding('error', 'peer-unreachable', text, remedy + newCard);
   } else if (!isAlive && isRefused && closed.length > 1) {
     const text = `${server} is not running: its board is up, but its ports are closed${lastReport}`;
-    yield finding(
-      'error',
-      'peer-down',
-      text,
-      `start it; if it does not stay up, ${RUN_DOCTOR_THERE}`,
-    );
+    yield finding('error', 'peer-down', text, RUN_DOCTOR_THERE + newCard);
   } else if (!isAlive && isRefused) {
     const text =
       `${server} refuses connections to its ${closedPortsText}, but not to its other port: ` +
@@ -246,7 +241,7 @@ function* clientPortFindings(member: Member, survey: Survey): Findings {
   const { endpoint, port, response } = contact;
   const problem = response.kind === 'noResponse' ? response.tlsProblem : undefined;
   const symptom = {
-    open: 'gives no answer; check maxClientCnxns',
+    open: 'gives no answer; check maxClientCnxns and maxCnxns',
     refused: 'refuses connections',
     silent: 'is blocked',
   }[port];

@@ -3,14 +3,14 @@
 import { hostLockName } from '../../../firmware-host/host/host-lock.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
-import { boardCommand, upgradeRemedy } from '../../config/remedies.ts';
+import { boardCommand, settingRemedy, upgradeRemedy } from '../../config/remedies.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { softwareOf } from '../../ensemble/query-server.ts';
 import { attempt, readOrEmpty } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
-import { describeReplacement, wasNeverSetUp } from '../../management/board/new-card.ts';
+import { wasNeverSetUp } from '../../management/board/new-card.ts';
 import { describeProcess, findServerOn } from '../../management/board/processes.ts';
 import { listLocalPorts } from '../../management/checks/port-findings.ts';
 import { boardOf, type Survey, viewOf } from '../../management/members/survey.ts';
@@ -26,18 +26,20 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 };
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
+/** Only a member knows how the ensemble was installed. */
+const IF_MEMBER = 'if it replaces a member, follow the advice of picket status on another member';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
   const { config, sid, process, unit } = local;
   if (unit?.get('UnitFileState') === 'disabled' && attempt(() => wasNeverSetUp(local))) {
-    const init = `to start a new ensemble, run: ${boardCommand(config, 'init')}`;
-    const remedy = [init, ...describeReplacement(config)].join('; ');
+    const remedy = `${IF_MEMBER}; for a new ensemble, run: ${boardCommand(config, 'init')}`;
     yield finding('error', 'not-running', 'this board was never set up', remedy);
     return;
   }
   if (unit !== undefined && ['disabled', 'masked'].includes(unit.get('UnitFileState') ?? '')) {
     const text = 'the picket service is not enabled, so it does not start at boot';
-    yield finding('warning', 'not-enabled', text, 'sudo systemctl enable picket');
+    const condition = config.servers.length > 0 ? '' : `${IF_MEMBER}; to keep it standalone, run: `;
+    yield finding('warning', 'not-enabled', text, `${condition}sudo systemctl enable picket`);
   }
   if (!local.isRunning) return yield* stoppedFindings(local, survey);
   const otherFile = process?.configFile;
@@ -76,10 +78,12 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
     const ports = local.listeners.filter(({ pid }) => pid !== undefined && pid === process?.pid);
     const listens =
       ports.length === 0 ? '' : `; it listens on ${ports.map((it) => it.port).join(', ')}`;
+    const more = `maxCnxns=${2 * config.maxCnxns}`;
     const [symptom, remedy] = {
       open: [
         `does not answer on ${at}: it is hung, or has too many connections`,
-        `check maxClientCnxns (${config.maxClientCnxns} per address), maxCnxns and its log`,
+        `check maxClientCnxns (${config.maxClientCnxns} per address), maxCnxns and its log` +
+          (config.maxCnxns > 0 ? `; for more clients, ${settingRemedy(config, more)}` : ''),
       ],
       refused: [
         `refuses connections to ${at}${listens}`,

@@ -1,5 +1,6 @@
 /** What `picket recover` prints: the servers, the plan with its risks, and the next steps. */
 
+import { boardCommand, playbookCommand, type Site } from '../../config/remedies.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { findServer, type Membership } from '../../core/zab/membership/configuration.ts';
 import { parseVoterList } from '../../core/zab/voter-list.ts';
@@ -90,6 +91,7 @@ export function planLines(
 
 /** `waiting` are the survivors that have not been recovered yet. */
 export function nextStepLines(
+  site: Site,
   members: Membership,
   waiting: readonly number[],
   managesServices = false,
@@ -99,9 +101,14 @@ export function nextStepLines(
     .filter(({ sid }) => waiting.includes(sid))
     .map(({ sid, host }) => `server ${sid} (${host})`);
   const observer = members.servers.find(({ role }) => role === 'observer');
+  const addBoards = {
+    init: `To add boards, run: ${boardCommand(site, 'invite')}`,
+    ansible: `Replace the lost boards in the inventory, and run: ${playbookCommand('reconfigure')}`,
+    manual: 'Add servers: see docs/setups/reconfiguration.md',
+  }[site.installation];
   const growth =
     observer === undefined
-      ? 'Add servers'
+      ? addBoards
       : `Add voters, as with picket members promote ${observer.sid}`;
   const steps = [
     ...(managesServices ? [] : ['Start this server.']),
@@ -111,7 +118,7 @@ export function nextStepLines(
         : `Stop ${name}, run picket recover on its board, and start it.`,
     ),
     'Check the result with picket status.',
-    ...(voters.length < 3 ? [`${growth}: the ensemble tolerates no failure until then.`] : []),
+    ...(voters.length < 3 ? [`The ensemble tolerates no failure yet. ${growth}`] : []),
   ];
   return ['Next steps:', ...steps.map((step, index) => `  ${index + 1}. ${step}`)];
 }

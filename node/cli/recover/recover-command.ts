@@ -353,14 +353,14 @@ async function finish(
   }
   removePlan(config.dataDir);
   print([`This server now belongs to ensemble ${plan.ensembleId}.`, '']);
-  print(nextStepLines(members, unrecoveredSids, manageServices));
+  print(nextStepLines(config, members, unrecoveredSids, manageServices));
   return ExitCode.ok;
 }
 
 function reportDone(situation: Situation, members: string, flags: RecoverOptions): ExitCode {
   const unrecoveredSids = findUnrecoveredSids(situation, situation.own.ensembleId);
   print(['This server has already been recovered.', '']);
-  print(nextStepLines(membersOf(members), unrecoveredSids, flags.manageServices));
+  print(nextStepLines(config, membersOf(members), unrecoveredSids, flags.manageServices));
   return ExitCode.ok;
 }
 

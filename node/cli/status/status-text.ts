@@ -148,7 +148,8 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   }
   if (status.heartbeat) yield formatHeartbeatTimeout(status.heartbeat);
   yield* encryptionNotes(boards);
-  if (automaticVoters) yield* formatVoterStatus(automaticVoters, boards);
+  // In another server's view, the table may also have the queried one as a non-member.
+  if (automaticVoters && toldBySid === askedSid) yield* formatVoterStatus(automaticVoters, boards);
   if (reconfigured && !(automaticVoters && reconfigured.matchesFile)) {
     const { version, matchesFile } = reconfigured;
     const file = `, not those in the zoo.cfg of server ${askedSid}: see picket members`;

@@ -57,9 +57,9 @@ function* identityProblems({ outsiders, views, site }: Reports): Findings {
 
 function* ensembleIdProblems(reports: Reports): Findings {
   const { views, outsiders, site } = reports;
-  for (const { ensembleId, splitBrain } of views) {
+  for (const { ensembleId, splitBrain, askedSid } of views) {
     if (splitBrain === undefined) continue;
-    const { reason, remedy } = explainSplitBrain(ensembleId, splitBrain);
+    const { reason, remedy } = explainSplitBrain(ensembleId, splitBrain, askedSid);
     yield finding('error', 'split-brain', reason, remedy);
     return;
   }

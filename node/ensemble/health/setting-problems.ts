@@ -68,15 +68,21 @@ function* valueProblems(reports: Reports): Findings {
 function sameValueRemedy(key: string, values: Values, reports: Reports): string {
   const { site } = reports;
   if (key === USERS_KEY) {
-    const [list, add] = ['list', 'add NAME'].map((it) => boardCommand(site, `user ${it}`));
-    return `compare on each board: ${list}; then, where a user is missing or differs, run: ${add}`;
+    return (
+      `compare on each board: ${boardCommand(site, 'user list')}; then, where a user is missing ` +
+      `or differs, enter its password: ${boardCommand(site, 'user add NAME --password-file -')}`
+    );
   }
   if (site.installation === 'ansible') return `run: ${playbookCommand('site')}`;
   const groups = new Map(groupByValue(values));
   const open = groups.get(NOT_SET) ?? [];
   if (key === SCHEMES_KEY && groups.has('sasl') && open[0] !== undefined) {
     const where = `on ${formatServers(open)}`;
-    return settingRemedy(siteOf(reports, open[0]), 'sessionRequireClientSASLAuth=true', where);
+    // With the keys that the others use, so that the files agree too.
+    const settings = reports.views.some((it) => it.lines?.[SCHEMES_KEY])
+      ? `enforce.auth.enabled=true ${SCHEMES_KEY}=sasl`
+      : 'sessionRequireClientSASLAuth=true';
+    return settingRemedy(siteOf(reports, open[0]), settings, where);
   }
   const list = boardCommand(site, 'config list');
   return `on a board with the right value, this prints the command for the others: ${list}`;

@@ -4,6 +4,7 @@ import { toleranceText } from '../../core/boards/board-format.ts';
 import type { Finding, FindingCode, Verdict } from '../../core/boards/finding.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import type { Assessment, EnsembleStatus } from '../ensemble-status.ts';
+import { isStandalone } from '../reported-members.ts';
 import { findProblems } from './problems.ts';
 
 /** For the problems that an ensemble can have while all its servers are healthy. */
@@ -30,9 +31,10 @@ export function judge(assessment: Assessment, showsPrivate = true): Verdict {
     return { title: 'Unhealthy', severity: 'error', text, findings };
   }
   const tolerance = mayFail === null ? '' : ` ${toleranceText(mayFail)}`;
-  const summary = `Leader: server ${leaderSid}.${tolerance}`;
+  let summary = `Leader: server ${leaderSid}.${tolerance}`;
   if (state !== 'well') return { title: 'Degraded', severity: 'warning', text: summary, findings };
   const caveats = new Set(findings.flatMap(caveatOf));
+  if (isStandalone(assessment.reports.views[0])) summary += ' Standalone server.';
   const text = [summary, ...caveats].join(' ');
   return { title: 'Healthy', severity: caveats.size > 0 ? 'warning' : null, text, findings };
 }

@@ -17,11 +17,13 @@ import {
 } from '../../helpers/commands/setup-board.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { killAll, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 40_000;
 const NO_PROBLEM = /^Healthy(?!.*(Error|Warning):)/;
 const webPorts = new Map<SetupBoard, number>();
+const fullRunTest = isShortRun ? () => undefined : test;
 
 afterEach(killAll);
 
@@ -78,7 +80,7 @@ async function rejoin(board: SetupBoard, member: SetupBoard, [invite, join = '']
   await board.assertHas('/kept');
 }
 
-test('a full tree, a missing user, and a board that requires no login', async () => {
+fullRunTest('a full tree, a missing user, and a board that requires no login', async () => {
   const boards = await start('picket.tree.bytesMax=1048576');
   const [a, b, c] = boards;
   const client = await connect(`127.0.0.1:${a.clientPort}`);
@@ -100,17 +102,18 @@ test('a full tree, a missing user, and a board that requires no login', async ()
   const [list, add] = await awaitProblem(c, 'settings-differ', /list of users .* on server 3/);
   assert.deepEqual((await webVerdict(c, false)).findings, []);
   assert.doesNotMatch(await paste(c, list), /\bana\b/);
-  await paste(c, add?.replace('NAME', 'ana'), password, input);
+  await paste(c, add?.replace('NAME', 'ana'), '', input);
   await awaitStatus(a, NO_PROBLEM);
 
-  for (const board of [a, b]) await board.succeeds('config set sessionRequireClientSASLAuth=true');
+  for (const board of [a, b])
+    await board.succeeds('config set enforce.auth.enabled=true enforce.auth.schemes=sasl');
   const [require] = await awaitProblem(a, 'settings-differ', /login required .* on server 3/);
   assert.doesNotMatch(JSON.stringify(await webVerdict(c, false)), /differ|login/);
-  await paste(c, require);
+  assert.doesNotMatch(await paste(c, require), /still differs/);
   await awaitStatus(a, NO_PROBLEM);
 });
 
-test('a dead card, and a new one that serves alone', async () => {
+fullRunTest('a dead card, and a new one that serves alone', async () => {
   const [a, , c] = await start();
   await c.server?.stop();
   c.flash();

@@ -88,7 +88,7 @@ function Problem({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
   const explanation =
     board.catchUp ||
     (isHaltReason ? `halt reason: ${reason}` : reason) ||
-    (isLost ? 'No contact. Check its power supply and network cable' : '');
+    (isLost ? 'No contact as a member of this ensemble' : '');
   if (explanation === '') return null;
   return (
     <p class="reason">

@@ -12,10 +12,8 @@ export function Problems({ findings }: { readonly findings: readonly Finding[] }
       {findings.map(({ severity, text, remedy = '' }) => (
         <div key={text} class="problem">
           <span class={`pill ${SEVERITY_TONES[severity]}`}>{SEVERITY_LABELS[severity]}</span>
-          <div>
-            {withCommands(text)}
-            {withCommands(remedy)}
-          </div>
+          {withCommands(text)}
+          {withCommands(remedy)}
         </div>
       ))}
     </section>
