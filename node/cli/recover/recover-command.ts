@@ -203,7 +203,7 @@ async function preview(
   const decision = decideIfChecked(situation, '', flags);
   if (decision.kind === 'refuse') return refuse(decision.reason);
   if (decision.kind === 'recover') return { situation, decision };
-  reportDone(situation, decision.members, flags);
+  reportDone(config, situation, decision.members, flags);
   return null;
 }
 
@@ -225,7 +225,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   const { confirmed } = flags;
   if (confirmed === undefined) print(situationLines(situation));
   if (decision.kind === 'refuse') return refuse(decision.reason);
-  if (decision.kind === 'done') return reportDone(situation, decision.members, flags);
+  if (decision.kind === 'done') return reportDone(config, situation, decision.members, flags);
   if (confirmed === undefined) await showAndConfirm(config, situation, decision, flags);
   else if (!isDeepStrictEqual(risksOf(confirmed), risksOf(decision))) return refuse(STATE_CHANGED);
 
@@ -357,7 +357,12 @@ async function finish(
   return ExitCode.ok;
 }
 
-function reportDone(situation: Situation, members: string, flags: RecoverOptions): ExitCode {
+function reportDone(
+  config: PeerConfig,
+  situation: Situation,
+  members: string,
+  flags: RecoverOptions,
+): ExitCode {
   const unrecoveredSids = findUnrecoveredSids(situation, situation.own.ensembleId);
   print(['This server has already been recovered.', '']);
   print(nextStepLines(config, membersOf(members), unrecoveredSids, flags.manageServices));

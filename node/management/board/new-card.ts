@@ -49,8 +49,10 @@ export async function refuseMemberAddress(
     const address = clientAddressOf(member, config.clientPort);
     const { mode, boards: view } = await queryEndpoint(address);
     if (mode === undefined) {
-      // Its quorum may be only a power switch away.
       if (!view?.hasVote || !(await listsThisServer(view.boards))) return;
+      // Its quorum may be only a power switch away, unless it needs this board.
+      const voters = view.boards.filter(({ isObserver }) => !isObserver);
+      if (voters.length < 3 && (await listsThisServer(voters))) return;
       throw new CommandError(
         `this server would serve alone at a member's address, but ${formatHostPort(address)} ` +
           "still has the ensemble's data, and waits for a quorum. Nothing was changed",
