@@ -156,5 +156,5 @@ test('a lost quorum, a split brain, and a lost board that returns', async () => 
   const [leave, ...join] = await awaitProblem(b, 'foreign-data', /not serving: .* has replaced/);
   await paste(b, leave);
   await rejoin(b, a, join);
-  await awaitStatus(a, new RegExp(`${NO_PROBLEM.source}.* 2 \\S+ (following|leading|observing)`));
+  await awaitStatus(a, new RegExp(`${NO_PROBLEM.source}.*Voters.* servers 1 and \\d`));
 });
