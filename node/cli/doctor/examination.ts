@@ -126,7 +126,12 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   const isCutOff = [...findings, ...addressFindings].some(
     ({ code }) => code === 'link-down' || code === 'no-address',
   );
-  const problems = findProblems(isCutOff ? { ...reports, missingSids: [] } : reports);
+  const missingSids = isCutOff ? [] : reports.missingSids;
+  const problems = findProblems({
+    ...reports,
+    views: [...unexplained.views.values()],
+    missingSids,
+  });
   const haveOtherVoters = problems.some(
     ({ code, severity }) => code === 'members-differ' && severity === 'error',
   );
