@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
-import { after, describe, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { TURN_PATH } from '../../../node/cli/restart/turn.ts';
 import { type Client, connect, isError } from '../../../node/library/index.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
@@ -22,6 +22,8 @@ after(async () => {
 
 describe('picket restart', { concurrency: true }, () => {
   const skip = releaseSkipReason(release) ?? false;
+  // The first build blocks this process, and would use up the other tests' timeouts.
+  before(() => skip || buildReleased(release));
   test('upgrades three voters and an observer from 0.4.0 at once', { skip }, async () => {
     const boards = [...(await threeBoards()), await SetupBoard.create()];
     configure(boards);

@@ -49,9 +49,10 @@ if (!isShortRun) {
     fs.writeFileSync(jaas, `Server { ${LOGIN_MODULE} user_ana="secret"; };`, { mode: 0o600 });
     const required = ['enforce.auth.enabled=true', 'enforce.auth.schemes=sasl'];
     const board = await SetupBoard.create(`picket.sasl.jaasFile=${jaas}`, ...required);
+    const program = [process.execPath, buildReleased(release).main];
     const init = board.start('init --no-invite', {}, false);
     await init.waitFor(/Start the server in/);
-    board.start('server', { program: [process.execPath, buildReleased(release).main] }, false);
+    board.start('server', { program }, false);
     await init.waitFor(/Connect string/);
     await board.succeeds('user add bob', /older version.* restart/);
     await board.succeeds('invite --for 1', /Connect string/);
