@@ -10,9 +10,7 @@ export interface Suite {
   readonly env?: Readonly<Record<string, string>>;
   /** The arguments that `release` passes. */
   readonly releaseArgs?: string;
-  /** Path prefixes of the test code and pages that it uses without naming them in its code. */
-  readonly reads?: readonly string[];
-  /** An estimate for two slow cores, if it is more than a few. `nightly` runs for this long. */
+  /** An estimate for two slow cores, if it is more than a few. A search runs for this long. */
   readonly minutes?: number;
 }
 
@@ -20,12 +18,18 @@ type Suites = Readonly<Record<string, Suite>>;
 
 const INSTALL = 'helpers/interop/install';
 
+/** These must pass on the released commit itself. The other suites and trials are tier 2. */
+export const FIRST_TIER: readonly string[] = [
+  ...['quick', 'slow', 'interop', 'soak', 'recovery', 'interrupted-recovery', 'restart'],
+  ...['durability', 'elections', 'all-damage', 'old-programs', 'packages'],
+  ...['first-hour', 'second-day', 'rollback'].map((it) => `provisioning/${it}`),
+];
+
 /** `release` runs all of these, and each provisioning trial separately. */
 export const SUITES = {
   quick: {
     about: 'lint and the quick tests (in CI)',
     steps: ['npm run lint', `${INSTALL} zookeeper kazoo`, '--quick'],
-    reads: [''],
   },
   slow: {
     about: 'simulations, lab runs and the longest tests with real processes [--short, as in CI]',
@@ -36,6 +40,12 @@ export const SUITES = {
     about: 'ZooKeeper, its clients, browsers and packages; uses apt-get [--short, as in CI]',
     steps: [INSTALL, '--interop'],
     minutes: 30,
+  },
+  soak: {
+    about: 'the simulator with random seeds, like `npm run soak`',
+    steps: ['sim/main'],
+    releaseArgs: '--minutes 10',
+    minutes: 10,
   },
   'interop-3.8': {
     about: "the main interop tests with Debian's ZooKeeper 3.8, Curator and kazoo",
@@ -126,19 +136,6 @@ export const SUITES = {
     },
     minutes: 10,
   },
-  bugs: {
-    about: 'injects each seeded bug and checks that the simulator finds it [BUG...]',
-    steps: ['sim/bugs/main'],
-    minutes: 30,
-  },
-  'recipe-bugs': {
-    about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
-    steps: ['integration/library/recipes/bugs'],
-    // A stall would hide a bug: it ends a wrongly renewed lease, or the session of an orphan.
-    env: { PICKET_SLOWDOWN: '3' },
-    reads: ['test/integration/library/'],
-    minutes: 15,
-  },
   'old-programs': {
     about: "each release's tests of the library, against today's package [VERSION...]",
     steps: ['integration/library/released/main'],
@@ -146,11 +143,7 @@ export const SUITES = {
   lab: {
     about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
     steps: ['integration/lab/random-faults/main'],
-  },
-  'lab-bugs': {
-    about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
-    steps: ['sim/bugs/in-the-lab'],
-    minutes: 10,
+    releaseArgs: '--seed 1',
   },
   'lab-self-care': {
     about: 'the lab scenarios for repair and automatic voters, also with their keys off',
@@ -163,11 +156,6 @@ export const SUITES = {
   'lab-kills': {
     about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
     steps: ['--long lab/killed/kills', 'integration/boards/supervised/lab --all'],
-    minutes: 10,
-  },
-  'operator-bugs': {
-    about: 'removes safeguards and checks that the random operator notices; root [BUG...]',
-    steps: ['integration/operator/bugs'],
     minutes: 10,
   },
   security: {
@@ -192,6 +180,7 @@ export const SUITES = {
   supervised: {
     about: 'random faults of servers, host agents and the supervisor [--faults N --seed S]',
     steps: ['integration/boards/supervised/faults'],
+    releaseArgs: '--seed 1',
   },
   mqtt: {
     about: "long MQTT tests, Node-RED, conda-forge's Mosquitto and MQTT 3.1.1; root, micromamba",
@@ -202,7 +191,6 @@ export const SUITES = {
       '--long mqtt/failover.long',
       '--long mqtt/large-mirror',
     ],
-    reads: ['test/integration/mqtt/'],
     minutes: 10,
   },
   'node-red': {
@@ -240,13 +228,11 @@ export const SUITES = {
       `${INSTALL} actionlint`,
       '--long packaging/git-install packaging/debian-release packaging/release',
     ],
-    reads: ['docs/', 'README.md', 'CHANGELOG.md', 'ansible/', '.github/'],
     minutes: 10,
   },
   versions: {
     about: 'the quick tests and those of real servers on the other Node.js releases [PART...]',
     steps: ['integration/packaging/versions/run'],
-    reads: ['test/'],
     minutes: 25,
   },
   windows: {
@@ -261,12 +247,9 @@ export const SUITES = {
 } satisfies Suites;
 
 /** Random searches, whose time is better spent on new seeds than before each release. */
-export const NIGHTLY: Suites = {
-  soak: {
-    about: 'the simulator with random seeds, like `npm run soak`',
-    steps: ['sim/main'],
-    minutes: 30,
-  },
+export const SEARCHES: Suites = {
+  soak: { ...SUITES.soak, minutes: 30 },
+  lab: { ...SUITES.lab, minutes: 5 },
   'mqtt-chaos': {
     about: 'MQTT while leaders are killed and the broker restarts [--minutes 10 --seed S]',
     steps: [`${INSTALL} mosquitto`, 'integration/mqtt/chaos/main'],
@@ -276,6 +259,38 @@ export const NIGHTLY: Suites = {
     about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
     steps: ['integration/operator/main'],
     minutes: 30,
+  },
+};
+
+/** The searches, and the tests of the tests. */
+export const NIGHTLY: Suites = {
+  ...SEARCHES,
+  supervised: SUITES.supervised,
+  bugs: {
+    about: 'injects each seeded bug and checks that the simulator finds it [BUG...]',
+    steps: ['sim/bugs/main'],
+    minutes: 30,
+  },
+  'recipe-bugs': {
+    about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
+    steps: ['integration/library/recipes/bugs'],
+    // A stall would hide a bug: it ends a wrongly renewed lease, or the session of an orphan.
+    env: { PICKET_SLOWDOWN: '3' },
+    minutes: 15,
+  },
+  'lab-bugs': {
+    about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
+    steps: ['sim/bugs/in-the-lab'],
+    minutes: 10,
+  },
+  'operator-bugs': {
+    about: 'removes safeguards and checks that the random operator notices; root [BUG...]',
+    steps: ['integration/operator/bugs'],
+    minutes: 10,
+  },
+  rig: {
+    about: 'checks the virtual boards of the provisioning trials; root',
+    steps: [INSTALL, 'provisioning/main rig'],
   },
 };
 

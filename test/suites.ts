@@ -3,7 +3,7 @@ import process from 'node:process';
 import { runRelease } from './helpers/runner/release.ts';
 import { ALL_SUITES, listReleaseSuites, stepsOf } from './helpers/runner/release-suites.ts';
 import { runSteps, stopSignal } from './helpers/runner/suite-process.ts';
-import { BENCHMARKS, NIGHTLY, OPTIONAL, SUITES, TOOLS } from './suite-list.ts';
+import { BENCHMARKS, NIGHTLY, OPTIONAL, SEARCHES, SUITES, TOOLS } from './suite-list.ts';
 
 const [name = '--help', ...userArgs] = process.argv.slice(2);
 const suite = ALL_SUITES.get(name);
@@ -25,14 +25,16 @@ async function runNightly(stop: AbortSignal): Promise<number> {
   const results: [string, number][] = [];
   for (const [key, it] of Object.entries(NIGHTLY)) {
     const args = userArgs.length > 0 ? userArgs : ['--minutes', `${it.minutes}`];
-    results.push([key, await runSteps(stepsOf(it, args), stop)]);
+    results.push([key, await runSteps(stepsOf(it, key in SEARCHES ? args : []), stop)]);
   }
   for (const [key, code] of results) process.stdout.write(`${key} ${code ? 'FAILED' : 'passed'}\n`);
   return Math.max(...results.map(([, code]) => code));
 }
 
 function usage(): string {
-  const release = { about: 'those that have not passed [--shard I/N] [--table] [NAME...]' };
+  const release = {
+    about: 'those that have not passed [--tier 1|2] [--shard I/N] [--table] [NAME...]',
+  };
   const nightly = { about: 'all of these, with new seeds every day [--minutes N]' };
   const groups = {
     'Release suites': { release, ...SUITES },

@@ -9,7 +9,7 @@ jobs:
   nightly:
     runs-on: ubuntu-24.04
     container: { image: "node:24-bookworm", options: --privileged --init }
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
         with: { persist-credentials: false, fetch-depth: 0 }

@@ -5,25 +5,23 @@ import fs from 'node:fs';
 import { test } from 'node:test';
 import { readOrEmpty } from '../../node/formats/optional-files.ts';
 import { readProcess } from '../../node/net/local/process-table.ts';
+import { listReleaseSuites } from '../helpers/runner/release-suites.ts';
 import { TESTS_DIR } from '../helpers/runner/test-files.ts';
 import { eventually, Program } from '../helpers/system/processes.ts';
 import { tempDir } from '../helpers/system/temp-dir.ts';
+import { FIRST_TIER } from '../suite-list.ts';
 
 const COMMIT = 'git add . && git -c user.name=a -c user.email=a@b commit -qm a --allow-empty';
 
 function createProject(scripts: Record<string, string>) {
   const cwd = tempDir();
   const suites = Object.entries(scripts).map(([name, it]) => {
-    return { name, steps: [{ command: ['sh', '-c', it] }], minutes: it.length };
+    const tier = name === 'second' ? 2 : 1;
+    return { name, tier, steps: [{ command: ['sh', '-c', it] }], minutes: it.length };
   });
   const main = `import { runRelease } from '${TESTS_DIR}/helpers/runner/release.js';
     import { stopSignal } from '${TESTS_DIR}/helpers/runner/suite-process.js';
-    import { SuiteInputs } from '${TESTS_DIR}/helpers/runner/suite-inputs.js';
-    const all = ${JSON.stringify(suites)};
-    const entryOf = ({ name }) => 'test/' + name + '.ts';
-    const inputs = new SuiteInputs(all.map(entryOf));
-    const keyOf = (it) => inputs.keyOf({ entries: [entryOf(it)], reads: [] }, '');
-    const suites = () => all.map((it) => ({ ...it, key: keyOf(it) }));
+    const suites = () => ${JSON.stringify(suites)};
     process.exitCode = await runRelease(suites, process.argv.slice(2), stopSignal());`;
   fs.writeFileSync(`${cwd}/main.mjs`, main);
   fs.writeFileSync(`${cwd}/package.json`, '{ "scripts": { "suite": "true && node main.mjs" } }');
@@ -47,7 +45,10 @@ test('release continues after a failure, and a skipped suite has not passed', as
   const { sh, release } = createProject({ bad: 'exit 3', skips, good: 'echo fine' });
   const { code, text } = await release();
   const commit = sh('git rev-parse --short=10 HEAD');
-  assert.match(text, new RegExp(`^bad +failed.*\nskips +skipped.*\ngood +passed +${commit}`, 'm'));
+  assert.match(
+    text,
+    new RegExp(`^bad +1 +failed.*\nskips +1 +skipped.*\ngood +1 +passed +${commit}`, 'm'),
+  );
   assert.equal(code, 1);
   assert.equal(sh('cat test-results/good.log; git status --porcelain'), 'fine');
   assert.deepEqual((await release()).ran, ['skips', 'bad']);
@@ -55,39 +56,38 @@ test('release continues after a failure, and a skipped suite has not passed', as
   assert.equal((await release('other')).code, 2);
 });
 
-test('a result counts only for its inputs, and only if its record is intact', async () => {
+test('a result counts only for its commit, and only if its record is intact', async () => {
   const { sh, release } = createProject({ good: 'true', edits: 'touch new' });
   assert.equal((await release('good')).code, 0);
-  assert.match((await release()).text, /^edits +outdated \(passed\) +\w+-dirty/m);
+  assert.match((await release()).text, /^edits +1 +outdated \(passed\) +\w+-dirty/m);
   assert.match((await release()).text, /commit or stash/);
   sh(COMMIT);
-  assert.match((await release('--table')).text, /^good +outdated \(passed\).*^0 of 2/ms);
+  assert.match((await release('--table')).text, /^good +1 +outdated \(passed\).*^0 of 2/ms);
   assert.equal((await release()).code, 0);
   sh('truncate -s 9 test-results/good.json');
   assert.deepEqual((await release()).ran, ['good']);
 });
 
-test('a change voids only the suites that it can affect', async () => {
-  const { cwd, sh, release } = createProject({ a: 'true', b: 'true' });
-  sh('mkdir -p test/programs docs node');
-  const a = "import './shared.ts';\n// See docs/b.md.\nread('docs/a.md');";
-  fs.writeFileSync(`${cwd}/test/a.ts`, a);
-  fs.writeFileSync(`${cwd}/test/b.ts`, "import './shared.ts'; start('programs/child.js');");
-  fs.writeFileSync(`${cwd}/test/programs/child.ts`, "read('docs/b.md');");
-  sh(COMMIT);
-  await release();
-  for (const [files, voided] of Object.entries({
-    'CHANGELOG.md docs/other.md': [],
-    'docs/a.md test/a.ts': ['a'],
-    'docs/b.md': ['b'],
-    'test/programs/child.ts': ['b'],
-    'test/shared.ts': ['a', 'b'],
-    'test/unknown.ts': ['a', 'b'],
-    'node/server.ts': ['a', 'b'],
-  })) {
-    sh(`echo | tee -a ${files} && ${COMMIT}`);
-    assert.deepEqual((await release()).ran, voided, files);
+test('the second tier outlasts a fix, but not a new version or another branch', async () => {
+  const { sh, release } = createProject({ first: 'true', second: 'true' });
+  sh(`touch feature && ${COMMIT}`);
+  const tested = sh('git rev-parse --short=10 HEAD');
+  assert.deepEqual((await release('--tier', '2')).ran, ['second']);
+  assert.deepEqual((await release()).ran, ['first']);
+  sh(`touch fix && ${COMMIT}`);
+  const { ran, text } = await release();
+  assert.deepEqual(ran, ['first']);
+  assert.match(text, new RegExp(`^second +2 +passed +${tested}`, 'm'));
+  for (const change of ['git reset -q --hard HEAD~2', `echo '{"version":"2"}' >package.json`]) {
+    sh(`${change} && ${COMMIT}`);
+    assert.deepEqual((await release()).ran, ['first', 'second'], change);
   }
+  assert.equal((await release('--tier', '3')).code, 2);
+});
+
+test('every name in the first tier is a suite or a trial', () => {
+  const names = listReleaseSuites().flatMap(({ name, tier }) => (tier === 1 ? name : []));
+  assert.deepEqual(names.sort(), [...FIRST_TIER].sort());
 });
 
 test('shards share the suites by their duration, and a group can be named', async () => {

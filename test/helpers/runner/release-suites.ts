@@ -2,11 +2,18 @@
 import path from 'node:path';
 import process from 'node:process';
 import { listTrials } from '../../provisioning/trial-list.ts';
-import { BENCHMARKS, NIGHTLY, OPTIONAL, SUITES, type Suite, TOOLS } from '../../suite-list.ts';
+import {
+  BENCHMARKS,
+  FIRST_TIER,
+  NIGHTLY,
+  OPTIONAL,
+  SUITES,
+  type Suite,
+  TOOLS,
+} from '../../suite-list.ts';
 import type { ReleaseSuite } from './release.ts';
-import { SuiteInputs } from './suite-inputs.ts';
 import type { Step } from './suite-process.ts';
-import { nameOf, selectFiles, TESTS_DIR } from './test-files.ts';
+import { TESTS_DIR } from './test-files.ts';
 
 /** Only for these programs, because source maps slow down every process that a test starts. */
 const USES_SOURCE_MAPS = /^(sim|integration\/lab|differential|provisioning)\//;
@@ -29,33 +36,20 @@ export function stepsOf({ steps, env }: Suite, lastArgs: readonly string[]): Ste
 
 export function listReleaseSuites(): ReleaseSuite[] {
   const { provisioning, ...others } = SUITES;
-  const trials = listTrials().map((name): [string, Suite] => [
-    `provisioning/${name}`,
-    { ...provisioning, releaseArgs: name, reads: [`test/provisioning/trials/${name}.ts`] },
-  ]);
-  const rows = [...Object.entries<Suite>(others), ...trials].map(([name, suite]) => {
+  const trials = listTrials()
+    .filter((name) => name !== 'rig')
+    .map((name): [string, Suite] => [
+      `provisioning/${name}`,
+      { ...provisioning, releaseArgs: name },
+    ]);
+  const rows = [...Object.entries<Suite>(others), ...trials].map(([name, suite]): ReleaseSuite => {
+    const { releaseArgs, minutes = MINUTES_DEFAULT } = suite;
     // A suite that is part of another has a row of its own.
-    const steps = suite.steps.filter((it) => !it.startsWith('suites '));
-    return { ...suite, name, steps };
+    const own = { ...suite, steps: suite.steps.filter((it) => !it.startsWith('suites ')) };
+    const tier = FIRST_TIER.includes(name) ? 1 : 2;
+    return { name, tier, minutes, steps: stepsOf(own, releaseArgs?.split(' ') ?? []) };
   });
-  const inputs = new SuiteInputs([
-    'test/suites.ts',
-    ...[...ALL_SUITES.values()].flatMap(entriesOf),
-    ...trials.flatMap(([, { reads = [] }]) => reads),
-  ]);
-  return rows.map((suite) => {
-    const { name, steps, env, releaseArgs, reads = [], minutes = MINUTES_DEFAULT } = suite;
-    const definition = JSON.stringify([steps, env, releaseArgs]);
-    const key = inputs.keyOf({ entries: entriesOf(suite), reads }, definition);
-    return { name, steps: stepsOf(suite, releaseArgs?.split(' ') ?? []), key, minutes };
-  });
-}
-
-function entriesOf({ steps }: Suite): string[] {
-  return steps.map(parseStep).flatMap(([program, args]) => {
-    const tests = program === 'run' ? selectFiles(args).map(nameOf) : [];
-    return [`${program}.ts`, ...tests].map((it) => `test/${it}`);
-  });
+  return rows.sort((a, b) => a.tier - b.tier);
 }
 
 function parseStep(step: string): [program: string, args: string[]] {

@@ -1,4 +1,4 @@
-/** `npm run suite -- release`: runs the suites that have not passed with today's inputs. */
+/** `npm run suite -- release`: runs the suites that have not passed for this release. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -17,15 +17,14 @@ import { runSteps, type Step } from './suite-process.ts';
 export interface ReleaseSuite {
   readonly name: string;
   readonly steps: readonly Step[];
-  /** A hash of its inputs. A result is valid while this stays the same. */
-  readonly key: string;
+  /** A result of tier 1 holds for its commit, and one of tier 2 also for that version's fixes. */
+  readonly tier: 1 | 2;
   /** An estimate, which balances the shards. */
   readonly minutes: number;
 }
 
 interface Outcome {
   readonly result: string;
-  readonly key: string;
   readonly commit: string;
   readonly seconds: number;
 }
@@ -46,21 +45,26 @@ export async function runRelease(
   if (typeof shard === 'string') return refuse(shard);
   const commit = currentCommit();
   if (commit === '') return refuse('results belong to a commit, so run this in a git clone');
-  const suites = listSuites();
+  const tierIndex = args.indexOf('--tier');
+  const tier = tierIndex === -1 ? undefined : Number(args.splice(tierIndex, 2)[1]);
+  const suites = listSuites().filter((it) => it.tier === (tier ?? it.tier));
+  if (suites.length === 0) return refuse('--tier must be 1 or 2');
   const names = args.filter((it) => it !== '--table');
   const withName = (it: string) => suites.filter(({ name }) => `${name}/`.startsWith(`${it}/`));
   const unknown = names.find((it) => withName(it).length === 0);
   if (unknown !== undefined) {
     const known = suites.map(({ name }) => name).join(', ');
-    return refuse(`${JSON.stringify(unknown)} is not --table, --shard or one of ${known}`);
+    return refuse(`${JSON.stringify(unknown)} is not --table, --tier, --shard or one of ${known}`);
   }
   const requested = names.length > 0 ? [...new Set(names.flatMap(withName))] : suites;
   const selected = selectShard(requested, shard, ({ minutes }) => minutes);
   if (selected.length === 0) return refuse(`--shard: only ${requested.length} suites to divide`);
-  const resultOf = ({ name, key }: ReleaseSuite): string | undefined => {
-    const outcome = readOutcome(name);
-    const isClean = ![commit, outcome?.commit].some((it) => it?.endsWith(DIRTY));
-    return outcome?.key === key && isClean ? outcome.result : undefined;
+  const resultOf = (suite: ReleaseSuite): string | undefined => {
+    const outcome = readOutcome(suite.name);
+    if (!outcome || [commit, outcome.commit].some((it) => it.endsWith(DIRTY))) return undefined;
+    const holds =
+      outcome.commit === commit || (suite.tier === 2 && leadsTo(outcome.commit, commit));
+    return holds ? outcome.result : undefined;
   };
   const hasPassed = (suite: ReleaseSuite): boolean => resultOf(suite) === 'passed';
 
@@ -80,11 +84,13 @@ export async function runRelease(
   const rows = (shard.count > 1 ? selected : suites).map((suite) => {
     const { name } = suite;
     const outcome = readOutcome(name);
-    if (outcome === undefined) return [name, 'not run'];
+    if (outcome === undefined) return [name, `${suite.tier}`, 'not run'];
     const result = resultOf(suite) ?? `outdated (${outcome.result})`;
-    return [name, result, outcome.commit, (outcome.seconds / 60).toFixed(1)];
+    return [name, `${suite.tier}`, result, outcome.commit, (outcome.seconds / 60).toFixed(1)];
   });
-  const table = formatTable([['suite', 'result', 'commit', 'minutes'], ...rows], '').join('\n');
+  const table = formatTable([['suite', 'tier', 'result', 'commit', 'minutes'], ...rows], '').join(
+    '\n',
+  );
   const passed = suites.filter(hasPassed).length;
   const total = `${passed} of ${suites.length} suites passed for ${commit}`;
   process.stdout.write(`\n${table}\n\n${total}\n`);
@@ -93,7 +99,7 @@ export async function runRelease(
 }
 
 async function runAndRecord(
-  { name, steps, key }: ReleaseSuite,
+  { name, steps }: ReleaseSuite,
   commit: string,
   stop: AbortSignal,
 ): Promise<void> {
@@ -101,7 +107,7 @@ async function runAndRecord(
   const record = (result: string): void => {
     const seconds = Math.round((performance.now() - startMs) / 1000);
     const tested = currentCommit() === commit ? commit : commit + DIRTY;
-    const text = JSON.stringify({ result, key, commit: tested, seconds } satisfies Outcome);
+    const text = JSON.stringify({ result, commit: tested, seconds } satisfies Outcome);
     replaceFileSync(new OsDisk(), path.join(RESULTS_DIR, `${name}.json`), text);
   };
   const logFile = path.join(RESULTS_DIR, `${name}.log`);
@@ -118,15 +124,27 @@ async function runAndRecord(
 
 /** A damaged record counts as none. */
 function readOutcome(name: string): Outcome | undefined {
-  const { result, key, commit, seconds } = parseFields(readOrEmpty(`${RESULTS_DIR}/${name}.json`));
+  const { result, commit, seconds } = parseFields(readOrEmpty(`${RESULTS_DIR}/${name}.json`));
   if (typeof result !== 'string' || typeof commit !== 'string') return undefined;
-  return { result, key: String(key), commit, seconds: Number(seconds) };
+  return { result, commit, seconds: Number(seconds) };
 }
 
 /** Empty outside a repository. */
 function currentCommit(): string {
-  const git = (...args: string[]): string => `${spawnSync('git', args).stdout ?? ''}`.trim();
   return git('rev-parse', '--short=10', 'HEAD') + (git('status', '--porcelain') && DIRTY);
+}
+
+/** Whether `earlier` is an ancestor with the same version. */
+function leadsTo(earlier: string, commit: string): boolean {
+  const [before, now] = [earlier, commit].map((it) => {
+    const { version } = parseFields(git('show', `${it}:package.json`));
+    return version;
+  });
+  return before === now && git('merge-base', earlier, commit).startsWith(earlier);
+}
+
+function git(...args: string[]): string {
+  return `${spawnSync('git', args).stdout ?? ''}`.trim();
 }
 
 function lockResults(): boolean {
