@@ -80,7 +80,7 @@ export class BridgeHealth {
 
   /** Call before pushing a change to the ring. */
   beforeChange(): void {
-    const newest = this.ring.at(this.ring.end - 1)?.zxid ?? 0;
+    const newest = this.ring.zxidAt(this.ring.end - 1) ?? 0;
     if (newest <= this.cursorZxid) this.nextCursorWaitStartMs = this.clock.monotonicMs();
   }
 

@@ -4,11 +4,12 @@
  * Evicted changes move to an overflow buffer, which counts toward the same limit on bytes.
  */
 import type { Zxid } from '../core/zxid.ts';
+import { ChangeSlots } from './change-slots.ts';
 import type { CommittedChange } from './committed-change.ts';
 import { type ChainPosition, endOf, isAfter, isEventPosition } from './event-chain.ts';
 import { OverflowBuffer } from './overflow/overflow-buffer.ts';
 
-/** Approximate overhead per entry, excluding its data and path. */
+/** Average overhead per entry, excluding data and path: less in the ring, more in the overflow. */
 const ENTRY_BYTES = 256;
 /**
  * If a session's ephemeral paths total at most this many characters, its closeSession transaction
@@ -25,9 +26,9 @@ export class ChangeRing {
   private readonly countMax: number;
   private readonly bytesMax: number;
   private readonly listedCharsMax: number;
-  private readonly slots: (CommittedChange | undefined)[];
-  /** For each path, the newest change in the ring that left the znode not world-readable. */
-  private readonly lastPrivate = new Map<string, CommittedChange>();
+  private readonly slots = new ChangeSlots();
+  /** For each path, the sequence number of the newest change that left it not world-readable. */
+  private readonly lastPrivate = new Map<string, number>();
   private overflowBuffer: OverflowBuffer;
   private chunk = new ArrayBuffer(0);
   private chunkEnd = 0;
@@ -45,7 +46,6 @@ export class ChangeRing {
     this.listedCharsMax = isFiltered ? 0 : LISTED_CHARS_MAX;
     this.countMax = countMax;
     this.bytesMax = bytesMax;
-    this.slots = new Array<CommittedChange | undefined>(countMax);
     this.overflowBuffer = new OverflowBuffer(bytesMax * OVERFLOW_SHARE, 0);
   }
 
@@ -88,7 +88,7 @@ export class ChangeRing {
    * transaction after `lastEventZxid` had an event.
    */
   reset(zxid: Zxid, lastEventZxid = zxid): void {
-    while (this.firstSeq < this.endSeq) this.dropFirst();
+    while (this.firstSeq < this.endSeq) this.dropFirst(this.slots.get(this.firstSeq));
     this.overflowBuffer = new OverflowBuffer(this.bytesMax * OVERFLOW_SHARE, zxid);
     this.lastDropped = endOf(Math.min(zxid, lastEventZxid));
     this.coveredZxid = zxid;
@@ -107,19 +107,20 @@ export class ChangeRing {
       if (change.zxid === this.last) this.moveToOverflow(change, true);
       return;
     }
-    const newest = this.at(this.endSeq - 1);
+    const newest = this.has(this.endSeq - 1) ? this.slots.positionAt(this.endSeq - 1) : undefined;
     if (newest !== undefined && !isAfter(change, newest)) {
       this.reset(newest.zxid);
       return;
     }
-    this.slots[this.endSeq % this.countMax] = change;
+    this.slots.set(this.endSeq, change);
     this.endSeq += 1;
     this.bytes += sizeOf(change);
     this.last = change.zxid;
-    if (change.isPrivate && change.kind !== 'deleted') this.lastPrivate.set(change.path, change);
+    if (change.isPrivate && change.kind !== 'deleted')
+      this.lastPrivate.set(change.path, this.endSeq - 1);
     while (this.endSeq - this.firstSeq >= this.countMax || this.byteCount > this.bytesMax) {
       // A transaction that fits the limit by itself must be published.
-      const isOnlyTransaction = (this.at(this.firstSeq)?.zxid ?? change.zxid) === change.zxid;
+      const isOnlyTransaction = (this.zxidAt(this.firstSeq) ?? change.zxid) === change.zxid;
       const fits = this.endSeq - this.firstSeq < this.countMax && this.bytes <= this.bytesMax;
       if (!(isOnlyTransaction && fits && this.overflowBuffer.shrink()))
         this.evictFirstTransaction();
@@ -129,7 +130,7 @@ export class ChangeRing {
   /** Makes headroom for a publisher that has fallen behind. Keeps the newest transaction. */
   evictOlderHalf(): void {
     const middle = (this.firstSeq + this.endSeq) / 2;
-    while (this.firstSeq < middle && this.at(this.firstSeq)?.zxid !== this.last) {
+    while (this.firstSeq < middle && this.zxidAt(this.firstSeq) !== this.last) {
       this.evictFirstTransaction();
     }
   }
@@ -151,7 +152,12 @@ export class ChangeRing {
   }
 
   at(seq: number): CommittedChange | undefined {
-    return seq >= this.firstSeq && seq < this.endSeq ? this.slots[seq % this.countMax] : undefined;
+    return this.has(seq) ? this.slots.get(seq) : undefined;
+  }
+
+  /** Cheaper than `at`, which builds the whole change. */
+  zxidAt(seq: number): Zxid | undefined {
+    return this.has(seq) ? this.slots.zxidAt(seq) : undefined;
   }
 
   /** The sequence number of the first change after `zxid`; `end` if there is none. */
@@ -160,7 +166,7 @@ export class ChangeRing {
     let high = this.endSeq;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
-      if ((this.at(middle)?.zxid ?? 0) > zxid) high = middle;
+      if ((this.zxidAt(middle) ?? 0) > zxid) high = middle;
       else low = middle + 1;
     }
     return low;
@@ -184,7 +190,7 @@ export class ChangeRing {
     for (const { change } of this.overflowBuffer.after(position)) yield change;
     const first = this.seqAfter(isEventPosition(position) ? position.zxid - 1 : position.zxid);
     for (let seq = first; seq < this.endSeq; seq += 1) {
-      if (this.at(seq - 1)?.zxid !== this.at(seq)?.zxid) this.orderTransaction(seq);
+      if (this.zxidAt(seq - 1) !== this.zxidAt(seq)) this.orderTransaction(seq);
       const change = this.at(seq);
       if (change !== undefined && isAfter(change, position)) yield change;
     }
@@ -214,7 +220,7 @@ export class ChangeRing {
     const last = this.lastPrivate.get(change.path);
     return last === undefined
       ? this.overflowBuffer.wasPrivateSince(change)
-      : !isAfter(change, last);
+      : !isAfter(change, this.slots.positionAt(last));
   }
 
   /**
@@ -223,10 +229,10 @@ export class ChangeRing {
    * subscriber that deduplicates by index would lose events after a leader change.
    */
   orderTransaction(seq: number): void {
-    if (this.at(seq)?.kind !== 'deleted') return;
+    if (!this.has(seq) || this.slots.kindAt(seq) !== 'deleted') return;
     const changes: CommittedChange[] = [];
     let chars = 0;
-    const zxid = this.at(seq)?.zxid;
+    const zxid = this.zxidAt(seq);
     for (let at = seq, it = this.at(at); it && it.zxid === zxid; at += 1, it = this.at(at)) {
       if (it.kind !== 'deleted' || !it.isOwnEphemeral) return;
       changes.push(it);
@@ -235,20 +241,25 @@ export class ChangeRing {
     if (chars <= this.listedCharsMax) return;
     changes.sort((a, b) => (a.path < b.path ? -1 : 1));
     for (const [index, change] of changes.entries()) {
-      this.slots[(seq + index) % this.countMax] = { ...change, index };
+      this.slots.set(seq + index, { ...change, index });
     }
+  }
+
+  private has(seq: number): boolean {
+    return seq >= this.firstSeq && seq < this.endSeq;
   }
 
   /** Evicts a whole transaction, because a new leader resumes only at transaction boundaries. */
   private evictFirstTransaction(): void {
-    const zxid = this.at(this.firstSeq)?.zxid;
+    const zxid = this.zxidAt(this.firstSeq);
     if (zxid === undefined) return;
     // More changes of the newest transaction may still arrive, so all of it counts as dropped.
     const isDropped = zxid === this.last;
     this.orderTransaction(this.firstSeq);
-    for (let it = this.at(this.firstSeq); it?.zxid === zxid; it = this.at(this.firstSeq)) {
-      this.moveToOverflow(it, isDropped);
-      this.dropFirst();
+    while (this.zxidAt(this.firstSeq) === zxid) {
+      const change = this.slots.get(this.firstSeq);
+      this.moveToOverflow(change, isDropped);
+      this.dropFirst(change);
     }
     this.coveredZxid = zxid;
     if (isDropped) this.lastDropped = endOf(zxid);
@@ -258,15 +269,11 @@ export class ChangeRing {
     this.overflowBuffer.add(change, this.lastDropped, sizeOf(change), isDropped);
   }
 
-  private dropFirst(): void {
-    const slot = this.firstSeq % this.countMax;
-    const change = this.slots[slot];
-    if (change !== undefined) {
-      this.bytes -= sizeOf(change);
-      if (change.kind !== 'acl') this.lastDropped = { zxid: change.zxid, index: change.index };
-      if (this.lastPrivate.get(change.path) === change) this.lastPrivate.delete(change.path);
-    }
-    this.slots[slot] = undefined;
+  private dropFirst(change: CommittedChange): void {
+    this.bytes -= sizeOf(change);
+    if (change.kind !== 'acl') this.lastDropped = { zxid: change.zxid, index: change.index };
+    if (this.lastPrivate.get(change.path) === this.firstSeq) this.lastPrivate.delete(change.path);
+    this.slots.release(this.firstSeq);
     this.firstSeq += 1;
   }
 }

@@ -208,7 +208,7 @@ export class PublishItems {
 
   private takeFromStream(): PublishItem | undefined {
     const { ring } = this.options;
-    const isFirst = ring.at(this.next - 1)?.zxid !== ring.at(this.next)?.zxid;
+    const isFirst = ring.zxidAt(this.next - 1) !== ring.zxidAt(this.next);
     if (isFirst && !this.isStateTaken) ring.orderTransaction(this.next);
     const change = ring.at(this.next);
     if (change === undefined) return undefined;
@@ -219,7 +219,7 @@ export class PublishItems {
     this.isStateTaken = false;
     this.next += 1;
     if (change.kind === 'acl') return { ...createMarker(change.zxid), chain: this.chain };
-    return this.buildEventItem(change, ring.at(this.next)?.zxid !== change.zxid);
+    return this.buildEventItem(change, ring.zxidAt(this.next) !== change.zxid);
   }
 
   /** Whether the tree walk publishes this change's state. It does not for a deleted znode. */
