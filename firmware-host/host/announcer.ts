@@ -10,6 +10,7 @@ import { type ClusterKey, keyVariants } from '../../node/core/boards/key-forms.t
 import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { parseConfiguration } from '../../node/core/zab/membership/parse-membership.ts';
+import { noteLinkChange } from '../../node/net/lookup-schedule.ts';
 import type { DatagramPort, Network } from '../../node/net/network.ts';
 import { encodeGasp } from '../../node/net/peer/gasp-port.ts';
 import {
@@ -74,6 +75,8 @@ export class Announcer {
 
   /** `process` identifies the local server's process (`WatchedProcess.name`). */
   recordIncarnations(process: string, report: IncarnationReport): void {
+    // The server reports only when its state or one of its links has changed.
+    noteLinkChange();
     this.incarnations.record(this.options.timers.nowMs(), process, report);
   }
 

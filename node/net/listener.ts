@@ -8,8 +8,9 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorCode, errorMessage } from '../core/system-error.ts';
 import { findListenAddress, isName } from './listen-address.ts';
+import { LookupSchedule, noteLinkChange } from './lookup-schedule.ts';
 import { mdnsScope } from './mdns-scope.ts';
-import { type NameResolver, RESOLVE_INTERVAL_MS, systemResolver } from './names.ts';
+import { type NameResolver, systemResolver } from './names.ts';
 import type { ListenEndpoint, Server } from './network.ts';
 import { closeServer } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
@@ -18,6 +19,8 @@ import { systemTimers } from './system-clock.ts';
 export interface ListenPolicy {
   /** The hosts of the servers that must now reach this port at `host`: see `findListenAddress`. */
   readonly peerHosts?: (host: string) => readonly string[];
+  /** Only servers connect, so a new connection may mean that one has a new address. */
+  readonly isPeerPort?: boolean;
   /** Whether servers may join through dynamic reconfiguration. */
   readonly isJoinable?: boolean;
   /**
@@ -60,6 +63,7 @@ export class Listener {
   private readonly target: Bindable;
   private options: ListenerOptions;
   private readonly timers: Timers;
+  private readonly lookups: LookupSchedule;
   private address: string | null = null;
   private boundPort = 0;
   private lastFailureReason: string | null = null;
@@ -77,6 +81,7 @@ export class Listener {
     this.target = 'listen' in server ? toBindable(server, options) : server;
     this.options = options;
     this.timers = options.timers ?? systemTimers;
+    this.lookups = new LookupSchedule(this.timers);
     if (server instanceof net.Server && options.peerHosts !== undefined)
       this.filterConnections(server);
   }
@@ -149,6 +154,7 @@ export class Listener {
   private filterConnections(server: net.Server): void {
     const handlers = server.listeners('connection');
     server.removeAllListeners('connection').on('connection', (socket) => {
+      if (this.options.isPeerPort) noteLinkChange();
       if (this.isMdnsScoped && !mdnsScope.admits(socket, this.peerHosts)) socket.destroy();
       else for (const handler of handlers) handler.call(server, socket);
     });
@@ -180,9 +186,10 @@ export class Listener {
     this.phase = 'idle';
     if (this.mustReopen && !this.isClosed) return await this.tryBind();
     if (this.isClosed || (this.isOpen && !isName(host))) return;
-    this.cancelTimer = this.timers.after(this.isOpen ? RESOLVE_INTERVAL_MS : RETRY_MS, () => {
-      this.tryBind().catch((error: Error) => this.fail(error));
-    });
+    const again = (): void => void this.tryBind().catch((error: Error) => this.fail(error));
+    this.cancelTimer = this.isOpen
+      ? this.lookups.next(listenAddress.isAvailable, again)
+      : this.timers.after(RETRY_MS, again);
   }
 
   private async open(address: string, warning: string | undefined): Promise<void> {

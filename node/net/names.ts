@@ -19,7 +19,7 @@ export const systemResolver: NameResolver = {
   isOwn,
 };
 
-/** How often a name in use is re-resolved, since DHCP may change its address. */
+/** How often a name in use is re-resolved while its address may be changing. */
 export const RESOLVE_INTERVAL_MS = 10_000;
 
 /** Node's default of 250 ms would give up on a slow wireless link that works. */

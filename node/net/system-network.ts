@@ -8,7 +8,8 @@ import dgram from 'node:dgram';
 import net from 'node:net';
 import type { Cancel, Timers } from '../core/clock.ts';
 import { isName } from './listen-address.ts';
-import { dial, type NameResolver, RESOLVE_INTERVAL_MS, systemResolver } from './names.ts';
+import { LookupSchedule, noteLinkChange } from './lookup-schedule.ts';
+import { dial, type NameResolver, systemResolver } from './names.ts';
 import type { DatagramPort, Network } from './network.ts';
 import type { NetAddress } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
@@ -16,7 +17,10 @@ import { systemTimers } from './system-clock.ts';
 export const systemNetwork: Network = {
   ...systemResolver,
   createServer: (options, onConnection) => net.createServer(options, onConnection),
-  connect: dial,
+  connect: (options) => {
+    noteLinkChange();
+    return dial(options);
+  },
   bindDatagrams: bindUdp,
 };
 
@@ -110,12 +114,14 @@ class UdpPort implements DatagramPort {
   }
 
   /** Keeps the addresses of a name up to date. A failed lookup keeps the previous ones. */
-  async track(name: string): Promise<void> {
+  async track(name: string, schedule = new LookupSchedule(this.timers)): Promise<void> {
     const addresses = await this.names.lookUp(name).catch(() => null);
     if (addresses !== null && !this.isClosing) await this.setAddresses(name, addresses);
     if (this.isClosing) return;
-    const delayMs = this.routes.has(name) ? RESOLVE_INTERVAL_MS : UNRESOLVED_RETRY_MS;
-    const cancel = this.timers.after(delayMs, () => void this.track(name));
+    const again = (): void => void this.track(name, schedule);
+    const cancel = this.routes.has(name)
+      ? schedule.next(addresses !== null, again)
+      : this.timers.after(UNRESOLVED_RETRY_MS, again);
     this.lookups.set(name, cancel);
   }
 

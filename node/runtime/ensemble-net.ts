@@ -109,6 +109,7 @@ export class EnsembleNet {
     this.peerHosts = others.map(({ host }) => host);
     const createPolicy = (exitCode: ExitCode, attemptsMax?: number): ListenPolicy => ({
       peerHosts: () => this.peerHosts,
+      isPeerPort: true,
       isJoinable: config.reconfigEnabled,
       attemptsMax,
       onChange: () => this.onPortChanged(options),

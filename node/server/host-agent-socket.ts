@@ -21,6 +21,7 @@ import {
   type ServerStateMessage,
 } from '../net/local/host-messages.ts';
 import { type Fields, LocalLink, localAddress } from '../net/local/local-link.ts';
+import { countLinkChanges } from '../net/lookup-schedule.ts';
 
 export interface HostAgentSocketOptions {
   /** The server's dataDir, which this process has locked. */
@@ -64,7 +65,8 @@ export class HostAgentSocket {
   refresh(): void {
     if (this.links.size === 0) return;
     const message = this.stateMessage();
-    const text = JSON.stringify(encodeHostMessage(message));
+    // A repeated message makes the host agent resolve the servers' names again.
+    const text = JSON.stringify([encodeHostMessage(message), countLinkChanges()]);
     if (text === this.lastSent) return;
     this.lastSent = text;
     for (const link of this.links) link.send(encodeHostMessage(message));

@@ -80,6 +80,23 @@ describe('the socket for the host agent', () => {
     agent.link.close();
   });
 
+  it('repeats its state after a connection to the election port', async () => {
+    const agent = new AgentStub(second);
+    const ping = async (count: number): Promise<void> => {
+      agent.link.send(encodeHostMessage({ type: 'ping', count }));
+      await until('the pong', WAIT_MS, () =>
+        agent.messages.some((message) => message.type === 'pong' && message.count === count),
+      );
+    };
+    await ping(1);
+    const earlier = agent.status;
+    const peer = net.connect(ensemble.server(2).electionPort, '127.0.0.1').resume().end();
+    await until('the connection to be closed', WAIT_MS, () => peer.destroyed);
+    await ping(2);
+    agent.link.close();
+    assert.notEqual(agent.status, earlier);
+  });
+
   it('answers pings, and closes only the connection that sends garbage', async () => {
     const agent = new AgentStub(second);
     await agent.awaitStatus(() => true);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
+import os from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { setSystemLookup } from '../../../node/names/system-lookup.ts';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
@@ -12,7 +13,7 @@ import {
   RESOLVE_INTERVAL_MS,
   systemResolver,
 } from '../../../node/net/names.ts';
-import { bindUdp } from '../../../node/net/system-network.ts';
+import { bindUdp, systemNetwork } from '../../../node/net/system-network.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
@@ -180,6 +181,50 @@ test("datagrams are sent to a name's new address, even in the other address fami
     });
   }
 });
+
+for (const user of ['listener', 'UDP port']) {
+  test(`a ${user} resolves rarely, until a link, an address or a lookup fails`, async (t) => {
+    const eth0 = [{ address: '192.0.2.1' }];
+    t.mock.method(os, 'networkInterfaces', () => ({ eth0 }));
+    const table: Record<string, string[]> = { [HOST]: ['127.0.0.1'] };
+    const names = createResolver(table);
+    const { mock } = t.mock.method(names, 'lookUp');
+    const { listener, timers } = setUp(t, { names });
+    const any = { host: '127.0.0.1', port: 0 };
+    if (user === 'listener') await listener.start();
+    else {
+      const port = await bindUdp(any, [{ host: HOST, port: 1 }], () => {}, names, timers);
+      t.after(() => port.close());
+    }
+    const lookupsWithin = async (seconds: number): Promise<number> => {
+      mock.resetCalls();
+      for (let i = 0; i < seconds; i += 1) {
+        await new Promise(setImmediate);
+        timers.advance(1000);
+      }
+      return mock.callCount();
+    };
+    assert.equal(await lookupsWithin(100), 6);
+    assert.equal(await lookupsWithin(600), 2);
+
+    const peerPort = setUp(t, { ...any, isPeerPort: true, peerHosts: () => [] });
+    await peerPort.listener.start();
+    const other = await RawServer.listen();
+    t.after(() => other.close());
+    const outgoing = systemNetwork.connect({ ...any, port: other.port });
+    assert.deepEqual([await lookupsWithin(1), await lookupsWithin(100)], [1, 6]);
+    outgoing.destroy();
+    const incoming = net.connect(peerPort.listener.port, any.host);
+    await once(peerPort.server, 'connection');
+    incoming.end();
+    assert.deepEqual([await lookupsWithin(1), await lookupsWithin(100)], [1, 6]);
+
+    eth0[0] = { address: '192.0.2.2' };
+    assert.equal(await lookupsWithin(10), 1);
+    delete table[HOST];
+    assert.equal(await lookupsWithin(200), 20);
+  });
+}
 
 test('a dial tries IPv4 first, and uses cached addresses while DNS fails', async (t) => {
   const answers = [
