@@ -3,6 +3,8 @@
  * time, and waits for them before it exits, even in `process.exit`. Lookups that may be slow
  * therefore run in other processes.
  */
+
+import type { ChildProcess } from 'node:child_process';
 import dns from 'node:dns';
 import net from 'node:net';
 import { errorCode } from '../core/system-error.ts';
@@ -16,10 +18,11 @@ const CONNECT_HINTS = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
 const GETENT = '/usr/bin/getent';
 const GETENT_NOT_FOUND = 2;
 
-let method: Lookup = lookUpInCommand;
+const running = new Set<ChildProcess>();
+let method: Lookup = lookUpByDefault;
 let childLookup: Lookup | undefined;
 
-/** The default suits a command. */
+/** The default suits commands and daemons. */
 export function setSystemLookup(lookup: Lookup): void {
   method = lookup;
 }
@@ -45,7 +48,7 @@ export function lookUpInProcess(name: string, hints = 0): Promise<readonly strin
   });
 }
 
-/** For a daemon, which repeats its lookups, and whose size makes a fork for each one slow. */
+/** For systems without `getent`. */
 export function lookUpInChild(name: string): Promise<readonly string[]> {
   childLookup ??= createChildLookup(lookUpInProcess);
   return childLookup(name);
@@ -58,7 +61,7 @@ export function lookUpInApplication(name: string): Promise<readonly string[]> {
   return isReplaced ? inProcess(name) : lookUpWithGetent(name, inProcess);
 }
 
-function lookUpInCommand(name: string): Promise<readonly string[]> {
+function lookUpByDefault(name: string): Promise<readonly string[]> {
   return lookUpWithGetent(name, lookUpInChild);
 }
 
@@ -85,7 +88,22 @@ function runGetent(name: string): Promise<{ status: number | null; output: strin
     child.stdout.on('data', (chunk) => {
       output += chunk;
     });
+    killAtExit(child);
     child.unref();
     if (child.stdout instanceof net.Socket) child.stdout.unref();
   });
+}
+
+/** Without a name server, `getent` could outlive this process by minutes. */
+function killAtExit(child: ChildProcess): void {
+  if (running.size === 0) process.on('exit', killRunning);
+  running.add(child);
+  child.once('close', () => {
+    running.delete(child);
+    if (running.size === 0) process.off('exit', killRunning);
+  });
+}
+
+function killRunning(): void {
+  for (const child of running) if (child.pid !== undefined) child.kill('SIGKILL');
 }

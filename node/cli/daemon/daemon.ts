@@ -2,7 +2,6 @@
 import process from 'node:process';
 import type { Log } from '../../core/log-sink.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { lookUpInChild, setSystemLookup } from '../../names/system-lookup.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import { handleNonFatalSignals } from '../../server/signals.ts';
 
@@ -17,7 +16,6 @@ export function setUpDaemon(): Log | null {
   }
   handleNonFatalSignals(log);
   logProcessWarnings(log);
-  setSystemLookup(lookUpInChild);
   return log;
 }
 

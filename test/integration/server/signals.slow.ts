@@ -121,6 +121,7 @@ for (const [target, lines, readyPattern] of PENDING_LOOKUPS) {
     ]);
     await server.waitFor(readyPattern);
     await until('a query', 20_000, () => /query/.test(server.output));
+    assert.ok(!commandSucceeds('pgrep', '-P', String(server.pid), 'picket-resolver'));
     process.kill(server.pid, 'SIGTERM');
     assert.equal((await awaitExit(server)).code, 0, server.output);
     await until('the resolver to exit', 20_000, () => {

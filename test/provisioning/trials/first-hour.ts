@@ -152,7 +152,6 @@ function assertPrinted(words: string, output: string): void {
   assert.match(output.replaceAll('\r', ''), patternOf(typed(words, 1)));
 }
 
-/** A resolver process would also show that the units' sandbox keeps them from Avahi. */
 async function assertNoResolver(boards: readonly Board[]): Promise<void> {
   const script = 'systemctl is-active picket picket-host; pgrep -a picket-resolver || true';
   for (const output of await site.runOnAll(script, boards))
