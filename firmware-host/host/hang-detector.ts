@@ -4,10 +4,10 @@
  * waiting for its board to recover is exempt, and a busy one gets a generous timeout.
  */
 
-/** How often the caller must call `poll`. */
-export const HANG_POLL_MS = 80;
+/** How often the caller must call `poll`. Failover does not wait for it: heartbeats are faster. */
+export const HANG_POLL_MS = 1000;
 /** A longer gap between polls means that the host agent itself was stalled. */
-const STALL_MS = 200;
+const STALL_MS = HANG_POLL_MS + 500;
 /** Far longer than the estimated time for a multi of 10,000 requests on a slow board. */
 const HANG_TIMEOUT_MS = 10_000;
 

@@ -34,7 +34,8 @@ export interface ManagedServerOptions {
   readonly onRestart: () => boolean;
 }
 
-const PING_INTERVAL_MS = 1000;
+/** While the process has no link whose closing would report its exit. */
+const UNLINKED_POLL_MS = 80;
 /** After a kill, poll rapidly for the exit, but only for a limited time. */
 const EXIT_POLL_MS = 1;
 const EXIT_WAIT_MS_MAX = 1000;
@@ -52,8 +53,8 @@ export class ManagedServer implements LocalServer {
   /** Hang detection waits for the first message: the process may be starting, or not a server. */
   private hasReported = false;
   private isStopping = false;
+  private isClosed = false;
   private killed: { readonly reason: string; readonly atMs: number } | null = null;
-  private nextPingMs = 0;
   private cancelPoll: Cancel = () => undefined;
   private readonly exitWaiters = new Set<() => void>();
 
@@ -67,6 +68,7 @@ export class ManagedServer implements LocalServer {
       onClose: () => {
         this.isProcessConnected = null;
         this.hangDetector.suspend();
+        this.schedulePoll();
       },
     });
   }
@@ -77,6 +79,7 @@ export class ManagedServer implements LocalServer {
   }
 
   close(): void {
+    this.isClosed = true;
     this.cancelPoll();
     this.link.close();
     this.process?.release();
@@ -93,6 +96,7 @@ export class ManagedServer implements LocalServer {
     this.hasReported = false;
     this.isStopping = false;
     this.killed = null;
+    this.schedulePoll();
   }
 
   send(message: ReadingsMessage | BoardInfoMessage): void {
@@ -153,15 +157,20 @@ export class ManagedServer implements LocalServer {
   }
 
   private poll(): void {
-    const { clock } = this.options;
-    const nowMs = clock.nowMs();
+    const nowMs = this.options.clock.nowMs();
     if (this.process !== null) this.checkProcess(this.process, nowMs);
-    if (nowMs >= this.nextPingMs) {
-      this.nextPingMs = nowMs + PING_INTERVAL_MS;
-      if (this.link.ping()) this.hangDetector.recordPing(nowMs);
-    }
-    const isExiting = this.killed !== null && nowMs - this.killed.atMs < EXIT_WAIT_MS_MAX;
-    this.cancelPoll = clock.after(isExiting ? EXIT_POLL_MS : HANG_POLL_MS, () => this.poll());
+    if (this.killed === null && this.link.ping()) this.hangDetector.recordPing(nowMs);
+    this.schedulePoll();
+  }
+
+  private schedulePoll(): void {
+    this.cancelPoll();
+    if (this.isClosed) return;
+    const { clock } = this.options;
+    const isExiting = this.killed !== null && clock.nowMs() - this.killed.atMs < EXIT_WAIT_MS_MAX;
+    const isUnlinked = this.process !== null && this.isProcessConnected === null;
+    const intervalMs = isUnlinked ? UNLINKED_POLL_MS : HANG_POLL_MS;
+    this.cancelPoll = clock.after(isExiting ? EXIT_POLL_MS : intervalMs, () => this.poll());
   }
 
   private checkProcess(process: WatchedProcess, nowMs: number): void {
@@ -176,6 +185,7 @@ export class ManagedServer implements LocalServer {
     if (this.process === null || this.killed !== null) return;
     this.killed = { reason, atMs: this.options.clock.nowMs() };
     this.signal('SIGKILL');
+    this.schedulePoll();
   }
 
   private handleExit(process: WatchedProcess): void {

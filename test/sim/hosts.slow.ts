@@ -61,9 +61,9 @@ describe('host agents', () => {
     }
   });
 
-  it('speed up the failover from a frozen leader', async () => {
+  it('leave the failover from a frozen leader to the heartbeats', async () => {
     const gapMs = await measureFailover('freeze');
-    assert.ok(gapMs < 300, `${gapMs} ms`);
+    assert.ok(gapMs < 800, `${gapMs} ms`);
   });
 
   it('speed up the failover from a leader that has lost power', async () => {

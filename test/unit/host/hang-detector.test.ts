@@ -33,12 +33,12 @@ class DetectorDriver {
 }
 
 describe('hang detection', () => {
-  it('detects a stopped process within 300 ms', () => {
+  it('detects a stopped process after two polls, a second apart', () => {
     const driver = new DetectorDriver();
     assert.equal(driver.run(20_000, 'S', 'has leader'), null);
     const verdict = driver.run(20_000, 'T', 'silent');
     assert.match(verdict?.reason ?? '', /stopped/);
-    assert.ok((verdict?.afterMs ?? 300) < 300);
+    assert.equal(verdict?.afterMs, 2000);
   });
 
   it('tolerates a busy server, but not 10 s without a response', () => {
@@ -80,7 +80,7 @@ describe('hang detection', () => {
     assert.equal(driver.detector.poll(driver.nowMs + HANG_POLL_MS, 'T'), null);
     driver.nowMs += 3_600_000;
     assert.equal(driver.detector.poll(driver.nowMs, 'T'), null, 'the host agent was stopped too');
-    assert.equal(driver.run(9500, 'S', 'silent'), null, 'responses may still be unread');
+    assert.equal(driver.run(9000, 'S', 'silent'), null, 'responses may still be unread');
     assert.notEqual(driver.run(1000, 'S', 'silent'), null);
   });
 
