@@ -4,6 +4,8 @@
  * stream of large values causes several full collections per second, which halve the throughput.
  * Loading a large tree does the same.
  */
+const USUAL_PERCENT = 20;
+/** The range for large values and large trees. */
 const PERCENT_MIN = 100;
 const PERCENT_MAX = 400;
 const CHURN_ALLOWANCE_BYTES = 48 * 1024 * 1024;
@@ -21,24 +23,28 @@ export class HeapGrowth {
 
   constructor(setPercent: (percent: number) => void) {
     this.setPercent = setPercent;
-    setPercent(PERCENT_MIN);
+    setPercent(USUAL_PERCENT);
   }
 
   /** Only a large tree gets the allowance, because V8 keeps it until the next full collection. */
   expectLoad(snapshotBytes: number, freeBytes: number): void {
-    if (snapshotBytes < LARGE_SNAPSHOTS_BYTES || freeBytes < FREE_BYTES_MIN) return;
+    if (snapshotBytes < LARGE_SNAPSHOTS_BYTES) return;
     this.samplesLeft = CHURN_SAMPLES;
-    this.setPercent(PERCENT_MAX);
+    this.setPercent(percentMax(freeBytes));
   }
 
   /** `largeBytes` is the total size of the large values written so far. */
   update(largeBytes: number, heapBytes: () => number, freeBytes: () => number): void {
     const writtenBytes = largeBytes - this.largeBytes;
     this.largeBytes = largeBytes;
-    if (writtenBytes > CHURN_BYTES && freeBytes() >= FREE_BYTES_MIN) {
+    if (writtenBytes > CHURN_BYTES) {
       this.samplesLeft = CHURN_SAMPLES;
       const percent = Math.round((100 * CHURN_ALLOWANCE_BYTES) / heapBytes());
-      this.setPercent(Math.min(Math.max(percent, PERCENT_MIN), PERCENT_MAX));
-    } else if (this.samplesLeft > 0 && --this.samplesLeft === 0) this.setPercent(PERCENT_MIN);
+      this.setPercent(Math.min(Math.max(percent, PERCENT_MIN), percentMax(freeBytes())));
+    } else if (this.samplesLeft > 0 && --this.samplesLeft === 0) this.setPercent(USUAL_PERCENT);
   }
+}
+
+function percentMax(freeBytes: number): number {
+  return freeBytes < FREE_BYTES_MIN ? PERCENT_MIN : PERCENT_MAX;
 }

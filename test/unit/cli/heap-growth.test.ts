@@ -21,8 +21,8 @@ function percentAfter(writtenMib: readonly number[], heapMib = 16, freeMib = 500
 
 test('the heap may grow further only while many large values are written', () => {
   assert.equal(percentAfter([0, 40, 40]), 300);
-  assert.equal(percentAfter([1, 2, 3, 4]), 100);
-  assert.equal(percentAfter(Array(21).fill(40)), 100);
+  assert.equal(percentAfter([1, 2, 3, 4]), 20);
+  assert.equal(percentAfter(Array(21).fill(40)), 20);
 });
 
 test('a large heap, or a board with little free memory, gets no allowance', () => {
@@ -42,5 +42,5 @@ test('only a large tree is loaded with the allowance, and only if memory is plen
       () => MIB,
       () => 0,
     );
-  assert.deepEqual(percents, [100, 400, 100]);
+  assert.deepEqual(percents, [20, 100, 400, 20]);
 });
