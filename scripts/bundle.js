@@ -35,10 +35,21 @@ const COMMANDS = fs
   .filter((file) => file.endsWith('-command.ts'))
   .map((file) => path.posix.join('node/cli', ...file.split(path.sep)));
 
-/** The entry point and the daemons share no chunks with others, so they load only what they use. */
+/**
+ * Scripts run these often. Sharing code with all commands would split each into over 50 files.
+ * Commands that import each other on demand stay together, so that they share classes and state.
+ */
+const SHORT_COMMANDS = [
+  ['node/cli/script/znode-command.ts'],
+  ['node/cli/script/lock-command.ts'],
+  ['node/cli/status/status-command.ts', 'node/cli/status/history-command.ts'],
+];
+
+/** Groups share no chunks with each other, so they load only what they use. */
 const GROUPS = [
   ...['node/cli/main.ts', ...DAEMONS.keys()].map((file) => [file]),
-  COMMANDS.filter((file) => !DAEMONS.has(file)),
+  ...SHORT_COMMANDS,
+  COMMANDS.filter((file) => !DAEMONS.has(file) && !SHORT_COMMANDS.flat().includes(file)),
 ];
 
 /** Command bundles are written next to main.js, which imports them on demand. */

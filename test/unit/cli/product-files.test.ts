@@ -64,6 +64,13 @@ for (const [name, unwanted] of [
   });
 }
 
+test('the commands that scripts run often load only a few files', () => {
+  for (const name of ['znode', 'lock', 'status']) {
+    const { files } = collectStaticImports(new URL(`${name}-command.js`, COMMANDS));
+    ok(files.size <= 2 * FILES_MAX, `${name}: ${files.size} files`);
+  }
+});
+
 test('the library avoids the built-in modules that are slow to import', () => {
   const { bareImports } = collectStaticImports(new URL('../exports/index.js', COMMANDS));
   ok(bareImports.includes('node:net'));
