@@ -18,7 +18,7 @@ export const BOARD_NAMES = Object.keys(BOARDS);
 export const DEFAULT_MIPS = 4000;
 const MIPS_MAX = 20_000;
 /** What Linux leaves of 1 GB. */
-const MEMORY_MIB = 900;
+export const MEMORY_MIB = 900;
 /** With less to spare, the machine would limit the servers before their quotas do. */
 const LOAD_GENERATOR_CORES = 0.5;
 

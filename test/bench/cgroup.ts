@@ -86,6 +86,11 @@ export class Cgroup {
     return this.procsFiles.flatMap((file) => ['sh', '-c', 'echo $$ >"$0" && exec "$@"', file]);
   }
 
+  get pids(): number[] {
+    const [file = ''] = this.procsFiles;
+    return fs.readFileSync(file, 'utf8').match(/\d+/g)?.map(Number) ?? [];
+  }
+
   add(pid: number): void {
     for (const file of this.procsFiles) fs.writeFileSync(file, String(pid));
   }

@@ -3,6 +3,9 @@ import fs from 'node:fs';
 
 /** USER_HZ: 100 on every architecture that Linux runs on with Node. */
 const TICKS_PER_SECOND = 100;
+/** Positions in a `stat` file, after the command name. */
+const UTIME_FIELD = 11;
+const CUTIME_FIELD = 13;
 const MB = 1_000_000;
 
 /** CPU seconds, user and system, of all threads so far. */
@@ -15,9 +18,13 @@ export function cpuSeconds(pids: readonly number[]): number {
 
 /** Parses the CPU seconds from the text of a `stat` file. */
 export function parseCpuSeconds(stat: string): number {
-  // The command name is in parentheses and may contain anything; utime is the 12th field after it.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+  return parseTimes(stat, UTIME_FIELD);
+}
+
+/** CPU milliseconds of the children that have exited. */
+export function childCpuMs(pids: readonly number[]): number {
+  const read = (pid: number): string => fs.readFileSync(`/proc/${pid}/stat`, 'utf8');
+  return pids.reduce((sum, pid) => sum + 1000 * parseTimes(read(pid), CUTIME_FIELD), 0);
 }
 
 /**
@@ -36,6 +43,18 @@ export function proportionalMb(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + parseMb(read(pid), 'Pss'), 0);
 }
 
+/** The sum of the memory that no file backs, which a board without swap cannot reclaim. */
+export function anonymousMb(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => {
+    try {
+      return sum + parseMb(fs.readFileSync(`/proc/${pid}/status`, 'utf8'), 'RssAnon');
+    } catch {
+      // A short-lived child has exited.
+      return sum;
+    }
+  }, 0);
+}
+
 /** The largest resident set among the processes, in MB (1,000,000 bytes). */
 export function residentMb(pids: readonly number[]): number {
   return Math.max(
@@ -45,6 +64,13 @@ export function residentMb(pids: readonly number[]): number {
 
 export function parseResidentMb(status: string): number {
   return parseMb(status, 'VmRSS');
+}
+
+/** The user time at `field` plus the system time after it, in seconds. */
+function parseTimes(stat: string, field: number): number {
+  // The command name is in parentheses and may contain anything.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return (Number(fields[field]) + Number(fields[field + 1])) / TICKS_PER_SECOND;
 }
 
 function parseMb(text: string, field: string): number {

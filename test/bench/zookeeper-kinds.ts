@@ -58,7 +58,11 @@ export function picketKind(
       const servers = toRunningServers(ensemble, () => build.version);
       if (!hasAgents) return servers;
       try {
-        const agents = [...(await startHosts(ensemble, commandOf)).values()];
+        const agentOf = (sid: number) => [
+          ...(options.commandPrefix?.(sid) ?? []),
+          ...commandOf(sid),
+        ];
+        const agents = [...(await startHosts(ensemble, agentOf)).values()];
         const stop = async (): Promise<void> => {
           await Promise.all(agents.map((agent) => agent.stop()));
           await servers.stop();
