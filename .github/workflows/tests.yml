@@ -11,7 +11,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04]
-        node: [20, 22, 24]
+        node: [20, 22, 24, 26]
         include:
           - { os: ubuntu-24.04-arm, node: 24 }
     runs-on: ${{ matrix.os }}

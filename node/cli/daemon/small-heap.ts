@@ -17,10 +17,10 @@ const YOUNG_BYTES = 8 * 1024 * 1024;
 /** Same interval as the pause monitor, whose wake-ups it shares. */
 const POLL_MS = 500;
 /**
- * Those of Node.js 20, 22 and 24. V8 does not promise that a flag may change after its start, so
+ * Those of Node.js 20 to 26. V8 does not promise that a flag may change after its start, so
  * any other version keeps its defaults.
  */
-const TESTED_V8_VERSIONS = ['11.3.', '12.4.', '13.6.'];
+const TESTED_V8_VERSIONS = ['11.3.', '12.4.', '13.6.', '14.6.'];
 
 /**
  * Call this right after the server's modules are loaded. Any later, and the heap would keep the

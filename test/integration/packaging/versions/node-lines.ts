@@ -9,7 +9,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
 
-export const NODE_VERSIONS = ['20', '22', '24'] as const;
+export const NODE_VERSIONS = ['20', '22', '24', '26'] as const;
 
 const CACHE_DIR = path.join(REPO_DIR, 'node_modules/.cache/picket-node-versions');
 
