@@ -101,9 +101,6 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
 
   program.commandsGroup('Setting up boards:');
   addSetupCommands(program, setExitCode);
-  addConfigCommands(program, setExitCode);
-  addRestartCommand(program, setExitCode);
-  addUserCommands(program, setExitCode);
 
   program.commandsGroup('Shell scripts:');
   addScriptCommands(program, setExitCode);
@@ -169,6 +166,10 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       const { runDoctor } = await import('./doctor/doctor-command.ts');
       setExitCode(await runDoctor(file, options));
     });
+
+  addConfigCommands(program, setExitCode);
+  addRestartCommand(program, setExitCode);
+  addUserCommands(program, setExitCode);
 
   addQueryCommand(program, 'spare', 'any servers of the ensemble')
     .description('check whether a board is safe to take down')
