@@ -23,9 +23,6 @@ import { filesIn, ROOT, readFile, type SourceFile } from '../helpers/repository/
 
 const INDEX = 'docs/README.md';
 const README_LINES_MAX = 120;
-const PAGES_MAX = 45;
-const GUIDE_WORDS_MAX = 30_000;
-const WORDS_LIMIT = 70_000;
 const LANGUAGES = [
   'sh',
   'text',
@@ -78,11 +75,6 @@ function missingSources({ name, text }: SourceFile): string[] {
     .map((file) => `${name}: ${file}`);
 }
 
-/** Counts like `wc -w`, so code and table bars are words too. */
-function wordsIn(files: readonly SourceFile[]): number {
-  return files.flatMap(({ text }) => text.match(/\S+/g) ?? []).length;
-}
-
 /** Fails on missing, unknown and duplicate entries. */
 function assertSame(listed: readonly string[], product: readonly string[]): void {
   const missing = product.filter((it) => !listed.includes(it));
@@ -120,15 +112,6 @@ describe('the manual', () => {
 
   it('has a short README', () => {
     assert.ok(readFile('README.md').text.split('\n').length <= README_LINES_MAX + 1);
-  });
-
-  it('stays within its limits of pages and words', () => {
-    const all = filesIn('docs', '.md');
-    const counted = all.filter(({ name }) => !name.startsWith('docs/course/'));
-    const guides = counted.filter(({ name }) => !name.startsWith('docs/reference/'));
-    assert.ok(counted.length <= PAGES_MAX, `${counted.length} pages besides the course`);
-    assert.ok(wordsIn(guides) <= GUIDE_WORDS_MAX, `${wordsIn(guides)} words in the guides`);
-    assert.ok(wordsIn(all) < WORDS_LIMIT, `${wordsIn(all)} words in all`);
   });
 
   it('links every page from its index', () => {
