@@ -10,13 +10,24 @@ import { MAINTAINER, type PackageTarget } from './package-target.ts';
 import type { Staging } from './staging.ts';
 
 const DOC = 'usr/share/doc/picket';
+/** Files outside `docs` that the manual links to or uses. */
+const REFERENCED_FILES = [
+  'README.md',
+  'ARCHITECTURE.md',
+  'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'hw/firmware/supervisor.hex',
+  'hw/protocol.md',
+  'hw/try.js',
+  'hw/vectors.json',
+];
 
 export function addDocumentation(staging: Staging, target: PackageTarget): void {
   const picket = createProgram('picket', () => undefined);
   staging.writeCompressed('usr/share/man/man1/picket.1', generateManPage(picket, target));
   staging.write('usr/share/bash-completion/completions/picket', generateBashCompletion(picket));
   const pages = manualFiles(checkoutPath('docs')).map((name) => `docs/${name}`);
-  for (const name of ['README.md', ...pages]) staging.copy(`${DOC}/${name}`, name);
+  for (const name of [...REFERENCED_FILES, ...pages]) staging.copy(`${DOC}/${name}`, name);
   staging.copy(`${DOC}/examples/zoo.cfg.sample`, 'deploy/zoo.cfg.sample');
   for (const name of fs.readdirSync(checkoutPath('deploy/monitoring'))) {
     staging.copy(`${DOC}/examples/monitoring/${name}`, `deploy/monitoring/${name}`);

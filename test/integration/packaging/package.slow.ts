@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { before, describe, test } from 'node:test';
-import { manualFiles } from '../../../deploy/debian/documentation.ts';
+import { addDocumentation, manualFiles } from '../../../deploy/debian/documentation.ts';
+import { Staging } from '../../../deploy/debian/staging.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
 import { runInShell, runPrintedCommands } from '../../helpers/commands/as-printed.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import { linksOf } from '../../helpers/repository/pages.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -16,6 +18,21 @@ const INSTALL = ['install', '--offline', '--no-audit', '--no-fund', '--no-update
 
 const manifest = fs.readFileSync(path.join(REPO_DIR, 'package.json'), 'utf8');
 const { version }: { version: string } = JSON.parse(manifest);
+
+test('the Debian package has every file that the manual links to or runs', () => {
+  const staging = new Staging();
+  addDocumentation(staging, { version, arch: 'armhf', date: new Date(0), node: null });
+  const targets = [...staging.files].flatMap(([name, { content }]) => {
+    const isPage = /\/(?:docs\/.*|README)\.md$/.test(name);
+    const links = isPage ? linksOf(Buffer.from(content).toString()) : [];
+    return links.map((link) => path.posix.join(name, '..', link.replace(/#.*/, '')));
+  });
+  targets.push('usr/share/doc/picket/hw/try.js');
+  const names = [...staging.files.keys()];
+  // A link may also name a folder.
+  const missing = targets.filter((target) => !names.some((name) => name.startsWith(target)));
+  assert.deepEqual(missing, []);
+});
 
 describe('the package', { timeout: 300_000 }, () => {
   const root = tempDir();
