@@ -1,7 +1,5 @@
 /** Three brokers behind a floating address: subscribers survive the loss of any board. */
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
-import path from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { queryMdns } from '../../../node/names/mdns.ts';
 import { settingsOf } from '../../helpers/repository/page-settings.ts';
@@ -184,11 +182,12 @@ async function awaitPublished(holder: Board, isPublished: boolean): Promise<void
 
 async function setUpByHand(board: Board): Promise<void> {
   await board.reflash();
+  await site.installPackage(board);
   const page = readFile('docs/use/mqtt-failover.md');
   const text = page.text
     .replaceAll('192.168.1.50', FLOATING_ADDRESS)
     .replace(/\w*PASSWORD/g, PASSWORD)
-    .replace('priority 250', `priority ${300 - 50 * board.number}`);
+    .replace('eth0 250', `eth0 ${300 - 50 * board.number}`);
   const blocks = blocksOf({ ...page, text });
   await runBlocks(
     rig,
@@ -199,9 +198,7 @@ async function setUpByHand(board: Board): Promise<void> {
     ...['values=true', 'homeAssistant=true', 'writable=/home'].map((it) => `picket.mqtt.${it}`),
     settingsOf(blocks).replace('passwordFile=-', 'passwordFile=/etc/picket/mqtt.password'),
   ];
-  const packages = path.join(rig.dir, 'packages');
-  await board.put(path.join(packages, ...fs.readdirSync(packages)), '/tmp/picket.deb');
-  await board.sh(`dpkg -i /tmp/picket.deb; cd /etc/picket
+  await board.sh(`cd /etc/picket
     echo '${settings.join('\n')}' >>zoo.cfg
     echo ${PASSWORD} >"$(sed -n s/^picket.mqtt.passwordFile=//p zoo.cfg)"
     echo ${board.number} >/var/lib/picket/myid

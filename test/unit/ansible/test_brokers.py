@@ -94,13 +94,12 @@ class Brokers(Boards):
 
 
 class Files(unittest.TestCase):
-    def test_the_manual_shows_the_files_of_the_role(self):
-        manual = (Path(__file__).parents[3] / 'docs/use/mqtt-failover.md').read_text()
+    def test_the_manual_ships_the_files_of_the_role(self):
+        folder = Path(__file__).parents[3] / 'docs/examples/broker-failover'
         config = failover_files.config('192.168.1.50', 'eth0', 50, 250, 1883)
-        files = {failover_files.CHECK: failover_files.CHECK_SCRIPT, **failover_files.DROP_INS,
-                 failover_files.CONFIG: config}
-        for path, text in files.items():
-            self.assertIn(f"{path} >/dev/null <<'EOF'\n{text}EOF\n", manual)
+        self.assertCountEqual(
+            [it.read_text() for it in folder.iterdir() if it.suffix != '.sh'],
+            [failover_files.CHECK_SCRIPT, *failover_files.DROP_INS.values(), config])
 
     def test_a_listener_that_never_replies_fails_the_health_check(self):
         with socket.create_server(('127.0.0.1', 0)) as hung:

@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import { linkCollection, PYTHON } from '../../../helpers/commands/ansible.ts';
 import { blocksOf } from '../../../helpers/repository/pages.ts';
-import { readFile } from '../../../helpers/repository/source-files.ts';
+import { ROOT, readFile } from '../../../helpers/repository/source-files.ts';
 import { Program, run } from '../../../helpers/system/processes.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 
@@ -128,7 +128,8 @@ export class Host {
   async followManual(): Promise<string> {
     let output = '';
     for (const { language, note, text } of blocksOf(readFile('docs/use/mqtt-failover.md'))) {
-      if (language === 'sh' && note === '') output += await this.sh(`set -o pipefail\n${text}`);
+      if (language !== 'sh' || note !== '') continue;
+      output += await this.sh(text.replaceAll('/usr/share/doc/picket', '"$1"'), ROOT);
     }
     return output;
   }

@@ -145,6 +145,6 @@ fullRunTest('a clash with another instance changes nothing', NEEDS, async () => 
   }
   assert.equal(await host.sh('ls /etc/mosquitto/conf.d'), '');
   await host.write('/etc/keepalived/conf.d/dns.conf', dnsConfig(200, 50));
-  assert.match(await host.followManual(), /already uses virtual_router_id 50/);
+  await assert.rejects(host.followManual(), /already uses virtual_router_id 50/);
   assert.equal(await host.sh(`cat ${MAIN}`), main);
 });
