@@ -114,7 +114,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       setExitCode(await runServer(file));
     });
 
-  addConfigArgument(program.command('await-space'))
+  addConfigArgument(program.command('await-space', { hidden: true }))
     .description('wait until a server that halted on a full disk can start again')
     .addHelpText('after', `\nExample:\n  picket await-space ${CONFIG_DEFAULT}`)
     .action(async (file: string) => {
@@ -140,7 +140,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       setExitCode(await runCheck(file, options));
     });
 
-  addConfigOption(program.command('setting'))
+  addConfigOption(program.command('setting', { hidden: true }))
     .description('print configuration values, one per line, for scripts')
     .usage('[options] [file] <key...>')
     .argument('<key...>', 'keys to print; an unset key prints an empty line')

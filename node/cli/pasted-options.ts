@@ -41,7 +41,8 @@ export function normalizeValue(word: string): string {
 }
 
 function isUnknownCommand(parent: Command, word: string): boolean {
-  const commands = parent.createHelp().visibleCommands(parent);
+  // Only the first list has the hidden commands, and only the second has `help`.
+  const commands = [...parent.commands, ...parent.createHelp().visibleCommands(parent)];
   return !word.startsWith('-') && !commands.some((it) => it.name() === word);
 }
 

@@ -47,6 +47,11 @@ test('--help puts every command in a group, and lists up first', async () => {
   assert.doesNotMatch(stdout, /^Commands:/m);
 });
 
+test('--help omits the commands that only scripts use, which still have help', async () => {
+  assert.doesNotMatch((await runPicket(['--help'])).stdout, /^ {2}(?:await-space|setting) /m);
+  assert.match((await runPicket(['help', 'setting'])).stdout, /^Usage: .* setting /);
+});
+
 test('the help of every command and subcommand has an example', async () => {
   const withoutExample = flattenCommands(createProgram('picket', () => undefined)).filter(
     ({ words, command }) => {
