@@ -4,10 +4,12 @@
  * waiting for its board to recover is exempt, and a busy one gets a generous timeout.
  */
 
-/** How often the caller must call `poll`. Failover does not wait for it: heartbeats are faster. */
-export const HANG_POLL_MS = 1000;
-/** A longer gap between polls means that the host agent itself was stalled. */
-const STALL_MS = HANG_POLL_MS + 500;
+/** While the server responds. Failover does not wait for a poll: heartbeats are faster. */
+const RELAXED_POLL_MS = 1000;
+/** While a response is overdue, so that no wait for the disk and no stall goes unnoticed. */
+export const HANG_POLL_MS = 80;
+/** A poll that is later than this means that the host agent itself was stalled. */
+const STALL_MS = 120;
 /** Far longer than the estimated time for a multi of 10,000 requests on a slow board. */
 const HANG_TIMEOUT_MS = 10_000;
 
@@ -17,12 +19,18 @@ const STOPPED = 'T';
 const EXEMPT_STATES: ReadonlySet<string> = new Set(['D', 't']);
 
 export class HangDetector {
+  /** Whether the last poll found a ping unanswered. */
+  isOverdue = false;
   private polledAtMs = Number.NEGATIVE_INFINITY;
   private wasStopped = false;
   /** When the oldest unanswered ping was sent. */
   private unansweredSinceMs: number | null = null;
   /** The server last reported that it has a leader or is the leader. */
   private hasJoined = false;
+
+  get pollIntervalMs(): number {
+    return this.isOverdue ? HANG_POLL_MS : RELAXED_POLL_MS;
+  }
 
   recordPing(nowMs: number): void {
     if (this.hasJoined) this.unansweredSinceMs ??= nowMs;
@@ -38,9 +46,10 @@ export class HangDetector {
     this.recordMessage(false);
   }
 
-  /** Call every HANG_POLL_MS. Returns the reason to kill the server, or null. */
+  /** Call every `pollIntervalMs`. Returns the reason to kill the server, or null. */
   poll(nowMs: number, state: string): string | null {
-    const wasStalled = nowMs - this.polledAtMs > STALL_MS;
+    const wasStalled = nowMs - this.polledAtMs > this.pollIntervalMs + STALL_MS;
+    this.isOverdue = this.unansweredSinceMs !== null;
     this.polledAtMs = nowMs;
     // After a stall, ignore the previous poll: the server and this agent may both have paused.
     const wasStoppedAtLastPoll = this.wasStopped && !wasStalled;

@@ -34,8 +34,6 @@ export interface ManagedServerOptions {
   readonly onRestart: () => boolean;
 }
 
-/** While the process has no link whose closing would report its exit. */
-const UNLINKED_POLL_MS = 80;
 /** After a kill, poll rapidly for the exit, but only for a limited time. */
 const EXIT_POLL_MS = 1;
 const EXIT_WAIT_MS_MAX = 1000;
@@ -159,7 +157,8 @@ export class ManagedServer implements LocalServer {
   private poll(): void {
     const nowMs = this.options.clock.nowMs();
     if (this.process !== null) this.checkProcess(this.process, nowMs);
-    if (this.killed === null && this.link.ping()) this.hangDetector.recordPing(nowMs);
+    const isPingDue = this.killed === null && !this.hangDetector.isOverdue;
+    if (isPingDue && this.link.ping()) this.hangDetector.recordPing(nowMs);
     this.schedulePoll();
   }
 
@@ -168,8 +167,9 @@ export class ManagedServer implements LocalServer {
     if (this.isClosed) return;
     const { clock } = this.options;
     const isExiting = this.killed !== null && clock.nowMs() - this.killed.atMs < EXIT_WAIT_MS_MAX;
+    // Without a link, whose closing reports the exit, only a poll can notice it.
     const isUnlinked = this.process !== null && this.isProcessConnected === null;
-    const intervalMs = isUnlinked ? UNLINKED_POLL_MS : HANG_POLL_MS;
+    const intervalMs = isUnlinked ? HANG_POLL_MS : this.hangDetector.pollIntervalMs;
     this.cancelPoll = clock.after(isExiting ? EXIT_POLL_MS : intervalMs, () => this.poll());
   }
 
@@ -192,6 +192,7 @@ export class ManagedServer implements LocalServer {
     const { announcer, clock, log, onExit } = this.options;
     const { killed } = this;
     this.process = null;
+    this.hangDetector = new HangDetector();
     this.killed = null;
     if (killed !== null) {
       announcer.announceProcessExit(process.name, killed.reason);

@@ -3,7 +3,7 @@
  * supervisor link; only their inputs and actions are simulated.
  */
 
-import { HANG_POLL_MS, HangDetector } from '../../../firmware-host/host/hang-detector.ts';
+import { HangDetector } from '../../../firmware-host/host/hang-detector.ts';
 import {
   type Incarnation,
   IncarnationTracker,
@@ -172,7 +172,7 @@ export class SimHostAgent {
       const reason = this.hangDetector.poll(this.clock.nowMs(), state);
       if (reason !== null) this.kill(reason);
     }
-    this.clock.after(HANG_POLL_MS, () => this.poll());
+    this.clock.after(this.hangDetector.pollIntervalMs, () => this.poll());
   }
 
   private kill(reason: string): void {

@@ -19,7 +19,7 @@ class DetectorDriver {
   ): { afterMs: number; reason: string } | null {
     const fromMs = this.nowMs;
     while (this.nowMs - fromMs < forMs) {
-      this.nowMs += HANG_POLL_MS;
+      this.nowMs += this.detector.pollIntervalMs;
       if (this.nowMs >= this.nextPingMs) {
         this.nextPingMs = this.nowMs + PING_MS;
         this.detector.recordPing(this.nowMs);
@@ -33,12 +33,21 @@ class DetectorDriver {
 }
 
 describe('hang detection', () => {
-  it('detects a stopped process after two polls, a second apart', () => {
+  it('polls often only while a response is overdue', () => {
+    const driver = new DetectorDriver();
+    const intervals = (['has leader', 'silent', 'has leader'] as const).map((response) => {
+      driver.run(3000, 'S', response);
+      return driver.detector.pollIntervalMs;
+    });
+    assert.deepEqual(intervals, [1000, 80, 1000]);
+  });
+
+  it('detects a stopped process within 2 s', () => {
     const driver = new DetectorDriver();
     assert.equal(driver.run(20_000, 'S', 'has leader'), null);
     const verdict = driver.run(20_000, 'T', 'silent');
     assert.match(verdict?.reason ?? '', /stopped/);
-    assert.equal(verdict?.afterMs, 2000);
+    assert.ok(verdict !== null && verdict.afterMs <= 2000);
   });
 
   it('tolerates a busy server, but not 10 s without a response', () => {
@@ -80,7 +89,7 @@ describe('hang detection', () => {
     assert.equal(driver.detector.poll(driver.nowMs + HANG_POLL_MS, 'T'), null);
     driver.nowMs += 3_600_000;
     assert.equal(driver.detector.poll(driver.nowMs, 'T'), null, 'the host agent was stopped too');
-    assert.equal(driver.run(9000, 'S', 'silent'), null, 'responses may still be unread');
+    assert.equal(driver.run(9500, 'S', 'silent'), null, 'responses may still be unread');
     assert.notEqual(driver.run(1000, 'S', 'silent'), null);
   });
 
