@@ -310,6 +310,10 @@ export const BENCHMARKS: Suites = {
     steps: ['integration/boards/supervised/gaps'],
   },
   'bench-tls': { about: 'cost of TLS between servers [--against COMMIT]', steps: ['bench/tls'] },
+  'bench-whole-board': {
+    about: 'a whole board beside the last release and ZooKeeper',
+    steps: ['bench/whole-board'],
+  },
   'bench-waits': { about: 'latency caused by other clients [tls]', steps: ['bench/waits'] },
   'bench-endurance': {
     about: 'an hour of load on a million znodes [--minutes N]',
