@@ -193,7 +193,7 @@ describe('an HTTP port', () => {
     stream?.send('news', 'a\n\nb');
     const expected = ':\n\nevent: news\ndata: "a\\n\\nb"\n\n';
     await eventually('the event', () => reader.readableLength >= expected.length);
-    assert.equal(String(reader.read()), expected);
+    assert.equal(String(reader.read(reader.readableLength)), expected);
     const event = Buffer.alloc(2 ** 20);
     for (let i = 0; i < 32; i += 1) stream?.write(event);
     await eventually('the stream to close', () => streams.size === 0);
