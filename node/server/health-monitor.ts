@@ -54,7 +54,8 @@ export class HealthMonitor {
   }
 
   private async query(own: BrdsResponse): Promise<void> {
-    this.endpoint ??= await ownEndpoint(this.config);
+    // After an upgrade without a restart, the code for TLS may be gone.
+    this.endpoint ??= await ownEndpoint(this.config).catch(() => undefined);
     const responses = this.endpoint ? await queryMembers(own, this.endpoint, 'all') : new Map();
     this.last = { atMs: performance.now(), own, responses };
   }

@@ -6,6 +6,8 @@ import { after, before, describe, it } from 'node:test';
 import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
 import { EmbeddedBroker } from '../../../node/cli/up/broker.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { awaitAdminPort, withLogin } from '../../helpers/admin/admin-port.ts';
+import { WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';
 import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
@@ -48,7 +50,8 @@ describe('an ensemble without a plain port', () => {
     broker = await EmbeddedBroker.start(brokerPort);
     const config = [...STABLE_LEADER, ...lines, `picket.sasl.jaasFile=${jaasFile}`];
     config.push(`picket.mqtt.url=mqtt://127.0.0.1:${brokerPort}`, 'maxSessionTimeout=60000');
-    ensemble = await PicketEnsemble.start(3, { config, secureDial: dial });
+    const linesOf = (sid: number) => [...WEB_UI_CONFIG, `enforceQuota=${sid !== 3}`];
+    ensemble = await PicketEnsemble.start(3, { config, configOf: linesOf, secureDial: dial });
     server = `--server ${ensemble.connectString}`;
     tls = `--ca-file ${certificates.boardCa.file} --cert-file ${certificates.client.file}`;
     login = `--sasl-file ${setup.write('bob', `${BOB.user}:${BOB.password}\r\n`)}`;
@@ -69,6 +72,14 @@ describe('an ensemble without a plain port', () => {
     await watch.waitFor(/two/);
     await check(`lock ${options} /lock -- echo held`, 0, /^held\n$/);
     await check(`rm ${server} --client-config ${PICKET_CLIENT_CONFIG} -r /a`, 0, /^$/);
+  });
+
+  it("compares the servers' settings for the web UI", async () => {
+    const asBob = withLogin(`${BOB.user}:${BOB.password}`);
+    const webUi = new WebUiClient(await awaitAdminPort(ensemble, 1), asBob);
+    await until('the finding', 30_000, async () =>
+      /enforceQuota is false on server 3/.test(JSON.stringify(await webUi.get('boards'))),
+    );
   });
 
   it('ends with one line and an exit code when TLS or the login fails', async () => {

@@ -44,6 +44,12 @@ describe('the first hour', () => {
     }
   });
 
+  it('is not told to start a board that was never set up', async () => {
+    const advice = await third.sh('picket doctor || true');
+    assert.match(advice, /never set up/);
+    assert.doesNotMatch(advice, /systemctl (start|enable)/);
+  });
+
   it('forms an ensemble', async () => {
     const printed = await withInvitation(first, typed('picket init'), async (invitation) => {
       const command = typed('picket join').replace(/\S+SECRET/, invitation);
