@@ -45,7 +45,7 @@ export function findOutsiders(
     const kind =
       it.sid === own.askedSid || isServing ? undefined : classify(it.view, own, hasLeader);
     if (kind === undefined) return [];
-    // The way back in is the ensemble's, whatever the outsider's file looks like.
+    // The steps to rejoin depend on the ensemble's installation, not on the outsider's.
     const its = { installation: site.installation, file: (it.view.site ?? site).file };
     return { ...it, kind, ...explain(it, kind, its, hasLeader) };
   });
