@@ -536,7 +536,8 @@ export class LeaderService implements Upstream {
     // ping, and this leader sent no pings during the pause.
     const pausedMs = this.nowMs() - scheduledAtMs;
     const { tickTimeMs } = this.options;
-    if (pausedMs > Math.min(tickTimeMs, COARSE_STEP_MS)) this.tracker.postpone(pausedMs);
+    if (pausedMs > Math.min(tickTimeMs, COARSE_STEP_MS))
+      this.tracker.postpone(pausedMs, this.nowMs());
     this.setGrace(Math.min(tickTimeMs * GRACE_TICKS, GRACE_MS_MAX));
     const expired = this.tracker.takeExpired(this.nowMs());
     this.logExpired(expired);

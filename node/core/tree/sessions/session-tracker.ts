@@ -105,12 +105,16 @@ export class SessionTracker {
     return session?.isExpired === true && !session.isClosing;
   }
 
-  /** Extends every session by `delayMs`, after a pause in which the leader received no pings. */
-  postpone(delayMs: number): void {
+  /**
+   * Extends the sessions after a pause in which the leader received no pings. One that was touched
+   * since then has lost no time.
+   */
+  postpone(pausedMs: number, nowMs: number): void {
     const buckets = Array.from(this.buckets);
     this.buckets.clear();
     for (const [deadlineMs, sessions] of buckets) {
-      for (const session of sessions) this.schedule(session, deadlineMs + delayMs);
+      for (const session of sessions)
+        this.schedule(session, deadlineMs + Math.min(pausedMs, nowMs - session.touchedAtMs));
     }
   }
 

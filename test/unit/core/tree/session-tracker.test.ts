@@ -103,11 +103,21 @@ test('postpone extends the deadlines without rounding them up each time', () => 
   tracker.track(B, 3000, 0);
   tracker.track(C, 1000, 0);
   tracker.setClosing(C);
-  for (let i = 0; i < 10; i += 1) tracker.postpone(150);
+  for (let i = 1; i <= 10; i += 1) tracker.postpone(150, 150 * i);
   assert.deepEqual(tracker.takeExpired(3499), []);
   assert.deepEqual(ids(tracker.takeExpired(3500)), [`${A}`]);
   assert.equal(tracker.touch(B, null, 5000), true);
   assert.equal(tracker.nextDeadlineMs(), 9000);
+});
+
+test('postpone does not extend a session that was touched after the pause', () => {
+  const tracker = new SessionTracker(TICK);
+  tracker.track(A, 3000, 0);
+  tracker.track(B, 3000, 0);
+  tracker.touch(B, null, 5000);
+  tracker.postpone(5000, 5000);
+  assert.deepEqual(tracker.takeExpired(8999), []);
+  assert.deepEqual(ids(tracker.takeExpired(9000)), [`${A}`, `${B}`]);
 });
 
 test('a closed session does not expire', () => {
