@@ -81,7 +81,10 @@ export class Sessions implements Checker {
 
   onIdlePhase(): void {
     const records = this.scene.clients.map((client) => client.sessionRecord);
-    const sessions = records.filter((record) => record !== null);
+    // A client may not know yet that the last fault has cost it its session.
+    const sessions = records
+      .filter((it) => it !== null)
+      .filter(({ id }) => !this.closed.has(`${id}`));
     this.idlePhase = { atMs: this.scene.ensemble.time.nowMs, sessions };
   }
 
