@@ -27,7 +27,7 @@ test('an untested V8 keeps its flags', (t) => {
 });
 
 const skip =
-  Number.parseInt(process.versions.node, 10) > 24 || /^2[13]/.test(process.versions.node);
+  Number.parseInt(process.versions.node, 10) > 26 || /^2[135]/.test(process.versions.node);
 
 test('the young generation grows under load, but only to its target', { skip }, () => {
   ok(isTestedV8(), process.versions.v8);
