@@ -25,7 +25,7 @@ import { anonymousMb, childCpuMs, proportionalMb, startCpuMeter } from './proces
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 import { SERVERS, type ServerKind, withServers } from './server-kind.ts';
-import { alignColumns, formatNumber } from './table.ts';
+import { alignColumns, formatNumber, formatRange } from './table.ts';
 import { picketKind, zookeeper } from './zookeeper-kinds.ts';
 
 const HELP = `usage: npm run suite -- bench-whole-board [options]
@@ -211,12 +211,17 @@ function startBoardCpuMeter(pids: readonly number[]): () => number {
 function printTable(apache: Contender, older: Contender, current: Contender): void {
   const columns = [apache, older, current];
   const rows = Object.values(COSTS).map((cost) => {
-    const medians = columns.map(({ costs }) => medianOf(costs.get(cost) ?? []));
+    const medians = columns.map(({ costs }) => formatMedian(costs.get(cost) ?? []));
     const ratio = formatRatio(older.costs.get(cost) ?? [], current.costs.get(cost) ?? []);
-    return [cost, ...medians.map((it) => it?.toFixed(1) ?? ''), ratio];
+    return [cost, ...medians, ratio];
   });
   const head = ['', ...columns.map(({ kind }) => kind.name), 'ratio (95 % interval)'];
   print(['', ...alignColumns([head, ...rows])].join('\n'));
+}
+
+function formatMedian(values: readonly number[]): string {
+  const median = medianOf(values);
+  return median === undefined ? '–' : formatNumber(median) + formatRange(values);
 }
 
 function formatRatio(before: readonly number[], after: readonly number[]): string {
