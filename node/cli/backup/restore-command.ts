@@ -194,7 +194,8 @@ function refuseJoinedBoard({ file, servers }: PeerConfig): void {
   throw invocationError(
     "after picket join, the boards' server lines can differ, so a restore could split the ensemble",
     'Nothing was changed. Add --manage-services, which keeps the members. Or give all boards the ' +
-      'same lines, and pass --new-ensemble',
+      'same lines, and pass --new-ensemble. On a new card, instead remove the former members ' +
+      'from the file: see docs/operate/backup.md, "When all cards are lost"',
   );
 }
 
@@ -245,12 +246,15 @@ async function verifyAndShow(
   if (isInDataDirectory(file))
     throw invocationError(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
   let text = '';
+  let isEmpty = true;
   const onProgress = (fraction: number): void => progress.show('verifying', fraction);
   const backup = await verifyBackup(file, onProgress, (node) => {
     if (node.path === CONFIG_PATH) text = Buffer.from(node.data ?? []).toString();
+    isEmpty &&= /^\/?$|^\/zookeeper(\/|$)/.test(node.path);
   });
   progress.clear();
   process.stdout.write(describeBackup(file, backup));
+  if (isEmpty) warn(`${file} is empty: it has no znodes outside /zookeeper`);
   return { backup, members: parseConfiguration(text)?.servers ?? [] };
 }
 

@@ -55,6 +55,7 @@ describe('picket backup and restore', () => {
   const backups = path.join(home.dir, 'backups');
   const timerLink = path.join(home.dir, 'timer');
   let ensemble: PicketEnsemble;
+  let empty: Report;
   let good: Report;
 
   const configOf = (sid: number): string => path.join(ensemble.server(sid).dir, 'zoo.cfg');
@@ -99,6 +100,8 @@ describe('picket backup and restore', () => {
       config: [...ADMIN_CONFIG, 'admin.rateLimiterIntervalInMS=0'],
       env: { PICKET_BACKUP_TIMER: timerLink },
     });
+    await withClient((client) => client.sync('/'));
+    empty = await backUp(path.join(home.dir, 'empty.backup'), '--config', configOf(3));
     await withClient((client) => client.create('/data', DATA));
     await awaitEqualZxids(ensemble);
   });
@@ -222,6 +225,12 @@ describe('picket backup and restore', () => {
     const shown = new RegExp(`${ensembleId}\nstate .*zxid ${zxid}\ntree +6 znodes[^]*pass --yes`);
     await assertFails(ExitCode.invalidInvocation, shown, restoreArgs(1));
     assert.ok(!fs.existsSync(path.join(dataOf(1), 'set-aside.1')));
+  });
+
+  it('warns of an empty backup', async () => {
+    const show = ({ file }: Report) => runPicket(['restore', file, '--dry-run']);
+    assert.match((await show(empty)).stderr, /empty\.backup is empty/);
+    assert.equal((await show(good)).stderr, '');
   });
 
   it('does not take the snapshot in a data directory for a backup', async () => {
