@@ -15,6 +15,7 @@ import type { Board } from '../rig/board.ts';
 import { addMarginalSupply } from '../rig/sensors.ts';
 import { Site, WAIT_MS } from '../site.ts';
 import { awaitOutput, withInvitation } from '../user-steps.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 
 const NAMES = 'board1.local,board2.local,board3.local';
 const LOGIN = `--server ${NAMES} --sasl-file app.login`;
@@ -120,6 +121,35 @@ describe('boards with the choices of init', () => {
         errors.filter(({ code }) => code !== 'board' && code !== 'peer-board'),
         [],
       );
+    }
+  });
+
+  it('are rebuilt as the manual says after all cards are lost', async () => {
+    const commandsOf = (section: string): string[] =>
+      blocksOf(readPage(`docs/operate/backup.md#${section}`))
+        .filter(({ language }) => language === 'sh')
+        .map(({ text }) => text.replace(/(\S+)\/NAME\.backup/, '$1/$(sudo ls $1) --yes'));
+    const mount = 'mkdir -p /mnt/backup; mount -t tmpfs stick /mnt/backup';
+    await second.sh(mount);
+    for (const command of ['taking-a-backup', 'saving-the-configuration'].flatMap(commandsOf)) {
+      if (!command.includes('--url')) await second.shAsUser(command);
+    }
+    const stick = await second.sh('tar -C /mnt/backup -cz . | base64 -w0');
+
+    await Promise.all(boards.map((board) => board.reflash()));
+    await install(packageVersion());
+    await first.sh(`${mount}; echo ${stick} | base64 -d | tar -C /mnt/backup -xz`);
+    const [unpack = '', restore = ''] = commandsOf('when-all-cards-are-lost');
+    await first.shAsUser(unpack.replace(/&&.*/s, ''));
+    await assert.rejects(first.shAsUser(restore), /When all cards are lost/);
+    await first.shAsUser(`${unpack}\n${restore}`);
+    await formEnsemble('');
+
+    await awaitAllServing(first);
+    for (const board of boards) {
+      assert.match(await board.shAsUser('picket get --sasl-file app.login /color'), /^red/);
+      await assert.rejects(board.shAsUser('picket ls /'), /log ?in/);
+      assert.match(await board.shAsUser('sudo picket config list'), /maxClientCnxns\W+77/);
     }
   });
 });
