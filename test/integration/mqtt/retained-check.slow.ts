@@ -45,6 +45,14 @@ async function awaitRepairs(bridge: MqttBridge, state: string): Promise<number |
   return bridge.report().retained?.repairs;
 }
 
+// Alone, because each of its many round trips would wait for the brokers in this process.
+test("the check does not mistake Mosquitto's queue limit for a loss", { skip }, async (t) => {
+  t.after(cleanUp);
+  const { url } = await startTestMosquitto();
+  const bridge = await startLeadingBridge(url, treeOf(2500), { limits });
+  assert.equal(await awaitRepairs(bridge, 'verified'), 0);
+});
+
 describe('the check of the retained state', { concurrency: true }, () => {
   after(cleanUp);
 
@@ -55,12 +63,6 @@ describe('the check of the retained state', { concurrency: true }, () => {
     for (let i = 0; i < 250; i += 1) tree.create(`/a/n${i}`, 'x');
     await awaitRepairs(bridge, 'verified');
     assert.equal((await readRetained(url, 'picket/state/#')).size, 252);
-  });
-
-  test("does not mistake Mosquitto's queue limit for a loss", { skip }, async () => {
-    const { url } = await startTestMosquitto();
-    const bridge = await startLeadingBridge(url, treeOf(2500), { limits });
-    assert.equal(await awaitRepairs(bridge, 'verified'), 0);
   });
 
   for (const [rule, repairs] of [
