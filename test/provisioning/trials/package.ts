@@ -185,7 +185,7 @@ function defineSingleBoardTests(board: Board): void {
   });
 
   it('is not restarted with a damaged journal', async () => {
-    await board.sh(`shred -n 1 -s 8192 ${DATA}/journal/*`);
+    await board.sh(`shred -n 1 ${DATA}/journal/*`);
     await assertStaysDown(20, 'journal');
   });
 
