@@ -206,6 +206,8 @@ export class Target implements IdNormalizer {
         break;
       }
       const { xid, zxid } = parseHeader(frame);
+      // Picket's keep-alive, which a slow flush causes in a short session.
+      if (xid === fixedXid(Op.ping) && zxid === -1n && sent[answered]?.xid !== xid) continue;
       if (zxid > this.lastZxid) this.lastZxid = zxid;
       const request = sent[answered];
       if (xid === EVENT_XID || request === undefined) {
