@@ -10,12 +10,12 @@ import { after, describe, it } from 'node:test';
 import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
 import { packageVersion } from '../../../node/management/package-files.ts';
 import { RELEASES } from '../../helpers/apache/released.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import type { Program } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
 import { addMarginalSupply } from '../rig/sensors.ts';
 import { Site, WAIT_MS } from '../site.ts';
 import { awaitOutput, withInvitation } from '../user-steps.ts';
-import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 
 const NAMES = 'board1.local,board2.local,board3.local';
 const LOGIN = `--server ${NAMES} --sasl-file app.login`;
