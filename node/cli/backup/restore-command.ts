@@ -194,8 +194,8 @@ function refuseJoinedBoard({ file, servers }: PeerConfig): void {
   throw invocationError(
     "after picket join, the boards' server lines can differ, so a restore could split the ensemble",
     'Nothing was changed. Add --manage-services, which keeps the members. Or give all boards the ' +
-      'same lines, and pass --new-ensemble. On a new card, instead remove the former members ' +
-      'from the file: see docs/operate/backup.md, "When all cards are lost"',
+      'same lines, and pass --new-ensemble. If no board has its data any more, ' +
+      'see docs/operate/backup.md, "When all cards are lost"',
   );
 }
 
