@@ -69,11 +69,15 @@ export async function refuseMemberAddress(
     if (!isMember && !(isSuccessor && (await listsThisServer(inBackup)))) return;
     const invite = `sudo picket ${isAlone ? 'init' : 'invite'} on ${address.host}`;
     const leave = `First set this board's data aside: ${boardCommand(config, 'leave --local')}`;
+    const joinOrUndo = [
+      `To keep that server's data, run ${invite}, and here what it prints.`,
+      'If it was set up by mistake, run sudo picket leave --local there, and repeat this command.',
+    ];
     const lines = [
       `this server would serve alone at a member's address while ${formatHostPort(address)} ` +
         'serves too, so two clients could hold one lock. Nothing was changed.',
       ...(readLocalState(config).hasVote && config.installation !== 'ansible' ? [leave] : []),
-      ...(isMember ? describeReplacement(config) : [`Run ${invite}, and here what it prints.`]),
+      ...(isMember ? describeReplacement(config) : joinOrUndo),
       'To inspect the backup, use a zoo.cfg with another clientPort.',
     ];
     throw CommandError.multiline(lines.join('\n'), ExitCode.rejected);

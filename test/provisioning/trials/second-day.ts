@@ -142,7 +142,11 @@ describe('boards with the choices of init', () => {
     const [unpack = '', restore = ''] = commandsOf('when-all-cards-are-lost');
     await first.shAsUser(unpack.replace(/&&.*/s, ''));
     await assert.rejects(first.shAsUser(restore), /When all cards are lost/);
-    await first.shAsUser(`${unpack}\n${restore}`);
+    await withInvitation(second, 'sudo picket init', async () => {
+      await assert.rejects(first.shAsUser(`${unpack}\n${restore}`), /leave --local there/);
+    });
+    await second.shAsUser('sudo picket leave --local');
+    await first.shAsUser(restore);
     await formEnsemble('');
 
     await awaitAllServing(first);
