@@ -44,10 +44,11 @@ export class TestBroker {
 
   static async start(options: { port?: number; aedes?: Aedes } = {}): Promise<TestBroker> {
     const aedes = options.aedes ?? (await Aedes.createBroker());
+    const port = options.port ?? (await claimPorts(1))[0];
     const server = net.createServer();
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
-      server.listen(options.port ?? 0, '127.0.0.1', resolve);
+      server.listen(port, '127.0.0.1', resolve);
     });
     return new TestBroker(aedes, server);
   }
