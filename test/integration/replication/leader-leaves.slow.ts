@@ -93,10 +93,8 @@ test('a leader transfers leadership before it shuts down', async () => {
   const log = ensemble.log(leader, 400);
   const transferIndex = log.indexOf('leadership transfer: this server is stopping');
   assert.ok(transferIndex !== -1, log);
-  assert.ok(
-    log.indexOf(`"leader":${next}`, transferIndex) !== -1,
-    'the old leader follows before it stops',
-  );
+  // Its wait is limited, so it may stop before it has synchronized.
+  assert.match(log.slice(transferIndex), new RegExp(`("leader":|following server )${next}`));
   assert.match(log, /"exitCode":0/);
   await ensemble.restart(leader);
 });
