@@ -4,6 +4,7 @@
  */
 import net from 'node:net';
 import type { UpsConfig } from '../../../node/config/peer-config.ts';
+import { claimPorts } from '../net/ports.ts';
 
 export class UpsServer {
   /** By name, as `upsc` shows them. */
@@ -16,7 +17,8 @@ export class UpsServer {
 
   static async start(variables: Readonly<Record<string, string>>, port = 0): Promise<UpsServer> {
     const service = new UpsServer(variables);
-    await new Promise<void>((resolve) => service.server.listen(port, '127.0.0.1', resolve));
+    const ownPort = port || (await claimPorts(1))[0];
+    await new Promise<void>((resolve) => service.server.listen(ownPort, '127.0.0.1', resolve));
     return service;
   }
 

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import http from 'node:http';
 import mqtt, { type MqttClient } from 'mqtt';
+import { claimPorts } from '../net/ports.ts';
 import { type RelayDevice, TimedOutput } from './relay-device.ts';
 
 const TOPIC = 'plug4';
@@ -39,9 +40,8 @@ abstract class NetworkDevice implements RelayDevice {
     if (this.broker === undefined) {
       const server = http.createServer((request, response) => void this.serve(request, response));
       this.server = server;
+      if (this.port === 0) [this.port = 0] = await claimPorts(1);
       await new Promise<void>((resolve) => server.listen(this.port, '127.0.0.1', resolve));
-      const address = server.address();
-      this.port = typeof address === 'object' && address !== null ? address.port : 0;
       return;
     }
     // A persistent session, so that the broker delivers anything that it queued while the device
