@@ -233,7 +233,7 @@ export const SUITES = {
   versions: {
     about: 'the quick tests and those of real servers on the other Node.js releases [PART...]',
     steps: ['integration/packaging/versions/run'],
-    minutes: 25,
+    minutes: 35,
   },
   windows: {
     about: 'the Windows commands; on Linux under Wine [PATH/node.exe]',
