@@ -5,6 +5,7 @@
 
 import { once } from 'node:events';
 import net from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { Aedes } from 'aedes';
 import { errorMessage } from '../../core/system-error.ts';
 import { CommandError } from '../../management/command/command-error.ts';
@@ -34,14 +35,15 @@ export class EmbeddedBroker {
   private constructor(aedes: Aedes, server: net.Server) {
     this.aedes = aedes;
     this.track(server);
-    server.on('connection', (socket) => aedes.handle(socket));
+    server.on('connection', (socket) => handleConnection(aedes, socket));
   }
 
   /** Resolves to false if the port cannot be opened. The broker then runs without WebSockets. */
   async offerWebSockets(port: number, print: (text: string) => void): Promise<boolean> {
     const { listenForWebSockets } = await import('./websocket-listener.ts');
+    const onStream = (stream: Duplex): void => handleConnection(this.aedes, stream);
     try {
-      this.track(await listenForWebSockets(port, (stream) => this.aedes.handle(stream), print));
+      this.track(await listenForWebSockets(port, onStream, print));
       return true;
     } catch (error) {
       print(
@@ -66,4 +68,19 @@ export class EmbeddedBroker {
       socket.once('close', () => this.sockets.delete(socket));
     });
   }
+}
+
+/**
+ * aedes expects `read` to return all buffered bytes. Node.js 26 returns one chunk, so a packet in
+ * several chunks would stall the connection.
+ */
+export function handleConnection(aedes: Aedes, stream: Duplex): void {
+  const read = stream.read.bind(stream);
+  stream.read = (size) => {
+    if (typeof size === 'number') return read(size);
+    const chunks: Buffer[] = [];
+    for (let chunk = read(); chunk !== null; chunk = read()) chunks.push(chunk);
+    return chunks.length === 0 ? null : Buffer.concat(chunks);
+  };
+  aedes.handle(stream);
 }

@@ -9,6 +9,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { Aedes } from 'aedes';
 import mqtt, { type MqttClient } from 'mqtt';
+import { handleConnection } from '../../../node/cli/up/broker.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
@@ -62,7 +63,7 @@ export class TestBroker {
     server.on('connection', (socket) => {
       this.sockets.add(socket);
       socket.once('close', () => this.sockets.delete(socket));
-      aedes.handle(socket);
+      handleConnection(aedes, socket);
     });
   }
 
