@@ -7,6 +7,7 @@
 import type { Cancel } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
 import { OpCode } from '../core/request/op-code.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 import {
   type ConnectRequest,
   type ConnectResponse,
@@ -172,7 +173,7 @@ export class ServerConnection implements MonitoredConnection {
     this.phase = 'open';
     this.unanswered -= 1;
     this.cancelTimer();
-    this.readTimeoutMs = Math.floor((timeoutMs * 2) / 3);
+    this.readTimeoutMs = Math.floor(timeoutMs * SESSION_TIMING.client.readTimeout);
     this.pingIntervalMs = timeoutMs / this.pingsPerTimeout;
     if (timeoutMs > 0) this.checkLiveness();
     this.events.onHandshake({ ...response, timeoutMs });

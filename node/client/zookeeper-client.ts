@@ -6,6 +6,7 @@
  * order, and a watch event is delivered before any reply that could show the change. Promises
  * reject with ZooKeeperError; ConnectionLoss means that a write may or may not have taken effect.
  */
+
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import {
@@ -15,6 +16,7 @@ import {
   WatcherType,
 } from '../core/request/requests.ts';
 import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../core/request/sync-probe.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 import type { AclList, Id } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { Data } from '../core/tree/txn.ts';
@@ -108,7 +110,7 @@ export class ZooKeeperClient {
       canBeReadOnly: options.canBeReadOnly ?? false,
       expiresWithoutContact: options.expiresWithoutContact ?? false,
       requestBytesMax: options.requestBytesMax ?? Number.POSITIVE_INFINITY,
-      pingsPerTimeout: options.pingsPerTimeout ?? 3,
+      pingsPerTimeout: options.pingsPerTimeout ?? 1 / SESSION_TIMING.client.ping,
       earlyFailover: options.earlyFailover,
       onReplayed: options.onReplayed,
       env,

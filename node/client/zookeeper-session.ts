@@ -15,6 +15,7 @@ import { isWrite, OpCode } from '../core/request/op-code.ts';
 import type { Request } from '../core/request/requests.ts';
 import { SYNC_PROBE_PATH } from '../core/request/sync-probe.ts';
 import { NO_SESSION, type SessionId } from '../core/session-id.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 import { type ConnectResponse, PASSWORD_BYTES } from '../jute/connect.ts';
 import { JuteError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
@@ -483,7 +484,8 @@ export class ZooKeeperSession {
     this.failInFlight(ErrorCode.connectionLoss);
     if (this.closing === undefined || this.onConnectedForClose !== undefined) this.dial();
     if (wasConnected && this.options.expiresWithoutContact) {
-      const expiresAtMs = connection.receivedAtMs + (this.grantedTimeoutMs * 4) / 3;
+      const expiresAtMs =
+        connection.receivedAtMs + this.grantedTimeoutMs * SESSION_TIMING.client.giveUp;
       this.cancelExpiry = this.env.after(Math.max(0, expiresAtMs - this.env.nowMs()), () =>
         this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired),
       );

@@ -3,6 +3,7 @@
  * the current one expires. Objects that applications see keep the connection in a `#` field, so
  * logging them prints no password.
  */
+
 import { LoginError, TlsError } from '../client/client-error.ts';
 import { parseConnectString } from '../client/connect-string.ts';
 import { createDial } from '../client/dial.ts';
@@ -11,6 +12,7 @@ import { ServerList } from '../client/server-list.ts';
 import { secureContextOf } from '../client/tls-socket.ts';
 import type { Dial } from '../client/transport.ts';
 import type { SessionEvent } from '../client/zookeeper-session.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 import { errorMessage } from '../core/system-error.ts';
 import type { AclList } from '../core/tree/acl/acl.ts';
 import { explainPendingLookup, keepResolved } from '../names/resolver.ts';
@@ -36,8 +38,6 @@ const SESSION_TIMEOUT_MS_DEFAULT = 10_000;
 const REQUEST_BYTES_MAX_DEFAULT = 0xfffff;
 /** How long `close` tries to reconnect, so that ephemerals do not linger until session expiry. */
 const CLOSE_RECONNECT_MS = 1_000;
-/** How long `close` waits for lock callbacks, as a fraction of the session timeout. */
-const CALLBACK_GRACE_PER_TIMEOUT = 1 / 6;
 
 interface Credentials {
   readonly scheme: string;
@@ -210,7 +210,7 @@ export class Connection {
   private async closeSession(): Promise<void> {
     const { client } = this.session;
     if (this.callbacks.size > 0) {
-      const graceMs = client.sessionTimeoutMs * CALLBACK_GRACE_PER_TIMEOUT;
+      const graceMs = client.sessionTimeoutMs * SESSION_TIMING.library.holderGrace;
       await awaitBriefly(this.env, Promise.allSettled(this.callbacks), graceMs);
     }
     await client.close(CLOSE_RECONNECT_MS);

@@ -2,19 +2,19 @@
  * Tracks how long a session is certain to stay alive, and warns its lock holders before it could
  * expire. Being connected proves nothing: a server that is cut off from the leader still answers
  * pings, and a deposed ZooKeeper leader still answers `sync`. Only a request that reached a quorum
- * proves that the session is alive. With T the session timeout, the lease lasts T/2 from the time
- * that request was sent, and is renewed every T/6, or every T/12 on a slow link.
+ * proves that the session is alive, so the lease runs from the time that request was sent.
  */
+
 import { hasCode, MultiError } from '../client/client-error.ts';
 import type { Environment } from '../client/environment.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import type { Cancel } from '../core/clock.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 
-export const PROBES_PER_TIMEOUT = 6;
-/** The link is slow if the last two renewals each took this share of T, and at least `SLOW_MS`. */
-const SLOW_FRACTION = 1 / 100;
+const TIMING = SESSION_TIMING.library;
+/** The link is slow if the last two renewals each took `TIMING.slowLink`, and at least this. */
 const SLOW_MS = 100;
 
 export class Lease {
@@ -41,12 +41,12 @@ export class Lease {
 
   get remainingMs(): number {
     this.deductSuspension();
-    return this.confirmedAtMs + this.client.sessionTimeoutMs / 2 - this.env.nowMs();
+    return this.confirmedAtMs + this.client.sessionTimeoutMs * TIMING.lease - this.env.nowMs();
   }
 
   /** Whether enough of the lease is left to start work. */
   get isFresh(): boolean {
-    return this.remainingMs > this.client.sessionTimeoutMs / 4;
+    return this.remainingMs > this.client.sessionTimeoutMs * TIMING.freshLease;
   }
 
   /** Renews the lease until the returned function is called. Calls `onExpired` if it runs out. */
@@ -115,11 +115,11 @@ export class Lease {
    */
   private followsPause(sentAtMs: number): boolean {
     const resumedAtMs = Math.max(this.client.resumedAtMs, this.wokeAtMs);
-    return sentAtMs - resumedAtMs < this.client.sessionTimeoutMs / 4;
+    return sentAtMs - resumedAtMs < this.client.sessionTimeoutMs * TIMING.afterPause;
   }
 
   private get isLinkSlow(): boolean {
-    const slowMs = Math.max(SLOW_MS, this.client.sessionTimeoutMs * SLOW_FRACTION);
+    const slowMs = Math.max(SLOW_MS, this.client.sessionTimeoutMs * TIMING.slowLink);
     return this.renewalsMs.length > 0 && Math.min(...this.renewalsMs) >= slowMs;
   }
 
@@ -159,7 +159,7 @@ export class Lease {
     this.expireIfDue();
     if (this.holders.size === 0) return;
     const { isLinkSlow } = this;
-    const intervalMs = this.client.sessionTimeoutMs / PROBES_PER_TIMEOUT / (isLinkSlow ? 2 : 1);
+    const intervalMs = (this.client.sessionTimeoutMs * TIMING.renewal) / (isLinkSlow ? 2 : 1);
     const nowMs = this.env.nowMs();
     const ageMs = nowMs - this.confirmedAtMs;
     // Early failover stays with a server that is alive but cut off from the leader, or that has an

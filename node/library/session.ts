@@ -1,9 +1,11 @@
 /** One session of a client. Its lease (see lease.ts) and znode listeners end with the session. */
+
 import type { ZooKeeperClientOptions } from '../client/client-options.ts';
 import type { Watcher } from '../client/watch-registry.ts';
 import { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { SessionId } from '../core/session-id.ts';
-import { Lease, PROBES_PER_TIMEOUT } from './lease.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
+import { Lease } from './lease.ts';
 
 /** The events for a znode listener. `expired` and `closed` mean that the session has ended. */
 export type ZnodeEvent = 'changed' | 'deleted' | 'expired' | 'closed';
@@ -20,7 +22,7 @@ export class Session {
       expiresWithoutContact: true,
       // Followers report a session's activity to the leader with a delay. Ping as often as a lease
       // sends probes, even while no lease is held, or a new lease could outlast the session.
-      pingsPerTimeout: PROBES_PER_TIMEOUT,
+      pingsPerTimeout: 1 / SESSION_TIMING.library.renewal,
     });
     this.lease = new Lease(this.client);
   }

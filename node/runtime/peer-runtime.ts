@@ -14,6 +14,7 @@ import type { DataStatus } from '../core/boards/self-care.ts';
 import type { Cancel } from '../core/clock.ts';
 import { assertNever, invariant } from '../core/invariant.ts';
 import { checkLimits, type Limits, limitsFor } from '../core/limits.ts';
+import { checkSessionTiming } from '../core/session-timing.ts';
 import { PeerState } from '../core/zab/election/vote.ts';
 import { DEFAULT_WINDOW_LIMITS, extendedWindow } from '../core/zab/history.ts';
 import type { Input } from '../core/zab/inputs.ts';
@@ -121,6 +122,7 @@ export class PeerRuntime {
     const { config, log, clock } = options;
     this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     checkLimits(this.limits, config.juteMaxBufferBytes);
+    checkSessionTiming();
     this.options = options;
     this.peerMetrics = new PeerMetrics(this.metrics, clock);
     this.config = config;

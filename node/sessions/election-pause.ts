@@ -4,7 +4,9 @@
  * timeout. A client is disconnected before it would time out by itself and move its session to
  * another server.
  */
+
 import type { Cancel, Clock } from '../core/clock.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 import type { Client } from './handshake.ts';
 
 export interface ElectionPauseOptions {
@@ -15,9 +17,6 @@ export interface ElectionPauseOptions {
   /** Called when the pause times out. */
   readonly onTimeout: () => void;
 }
-
-/** A client is held for this share of its session timeout. At two thirds, it would time out. */
-const TIMEOUT_FRACTION = 1 / 2;
 
 export class ElectionPause {
   private readonly options: ElectionPauseOptions;
@@ -102,7 +101,8 @@ export class ElectionPause {
     let nextMs = endMs;
     for (const { session } of clients()) {
       if (session.isDisconnected || session.id.isNone) continue;
-      const deadlineMs = session.lastContactMs + session.timeoutMs * TIMEOUT_FRACTION;
+      const deadlineMs =
+        session.lastContactMs + session.timeoutMs * SESSION_TIMING.server.electionHold;
       if (deadlineMs > nowMs) nextMs = Math.min(nextMs, deadlineMs);
       else session.connection.close('no leader was elected in time for its session timeout');
     }

@@ -4,16 +4,14 @@
  * leader does not confirm the touches, ping replies are therefore held back. In the end the
  * connection is closed, because replies to reads and watch events reassure a client too.
  */
+
 import type { Cancel } from '../core/clock.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
 import type { SessionReplies } from './session-replies.ts';
 import type { TouchListener, Upstream } from './upstream.ts';
 
-/** A client trusts a reply for the other two thirds of its timeout. */
-const REPLY_FRACTION = 1 / 3;
-const CLOSE_FRACTION = 9 / 10;
-/** A confirmation is not late before this fraction of the timeout. */
-const GRACE_FRACTION = 1 / 10;
+const TIMING = SESSION_TIMING.server;
 
 export class ExpiryGuard implements TouchListener {
   private readonly session: HostedSession;
@@ -38,8 +36,8 @@ export class ExpiryGuard implements TouchListener {
   get isInDoubt(): boolean {
     const { timeoutMs } = this.session;
     const nowMs = this.host.nowMs();
-    const isLate = nowMs - this.unconfirmedSinceMs > timeoutMs * GRACE_FRACTION;
-    return isLate && nowMs - this.renewedAtMs > timeoutMs * REPLY_FRACTION;
+    const isLate = nowMs - this.unconfirmedSinceMs > timeoutMs * TIMING.lateConfirmation;
+    return isLate && nowMs - this.renewedAtMs > timeoutMs * TIMING.lastReply;
   }
 
   /** Answers a ping once the doubt has ended. */
@@ -50,7 +48,8 @@ export class ExpiryGuard implements TouchListener {
   /** The client counts its timeout from the end of a slow handshake, the leader from its start. */
   start(): void {
     const { session, host } = this;
-    if (host.nowMs() - this.renewedAtMs > session.timeoutMs * GRACE_FRACTION) host.touch(session);
+    if (host.nowMs() - this.renewedAtMs > session.timeoutMs * TIMING.lateConfirmation)
+      host.touch(session);
   }
 
   stop(): void {
@@ -88,8 +87,8 @@ export class ExpiryGuard implements TouchListener {
     if (isDisconnected) return;
     this.unconfirmedSinceMs = sinceMs;
     const closeAtMs = Math.max(
-      this.renewedAtMs + timeoutMs * CLOSE_FRACTION,
-      sinceMs + timeoutMs * GRACE_FRACTION,
+      this.renewedAtMs + timeoutMs * TIMING.close,
+      sinceMs + timeoutMs * TIMING.lateConfirmation,
     );
     const delayMs = Math.max(0, Math.ceil(closeAtMs - this.host.nowMs()));
     this.cancelClose = this.host.timers.after(delayMs, () =>

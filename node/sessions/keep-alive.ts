@@ -8,18 +8,14 @@
  * A dead client is kept alive too, but only until its own requests have had their turn. A learner
  * that cannot renew the session stays silent, so that the client moves (expiry-guard.ts).
  */
+
 import type { Cancel } from '../core/clock.ts';
+import { SESSION_TIMING } from '../core/session-timing.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
 import type { SessionQueue } from './session-queue.ts';
 import type { SessionReplies } from './session-replies.ts';
 
-/** A ping waits for two checks at most. kazoo allows a third of the timeout, less 0.4 s. */
-const CHECKS_PER_TIMEOUT = 10;
-/**
- * A client that has not pinged gets a ping reply after this fraction of its timeout: a check before
- * the expiry guard would forbid it, if a large write delays the leader's confirmations.
- */
-const SILENCE_FRACTION = 1 / 5;
+const TIMING = SESSION_TIMING.server;
 
 export interface KeepAliveOptions {
   readonly session: HostedSession & { lastRequestAtMs: number; readonly renewsItself: boolean };
@@ -44,7 +40,7 @@ export class KeepAlive {
     const { connection } = session;
     const { progress } = connection;
     const sinceMs = host.nowMs();
-    this.cancel = host.timers.after(Math.ceil(session.timeoutMs / CHECKS_PER_TIMEOUT), () => {
+    this.cancel = host.timers.after(Math.ceil(session.timeoutMs * TIMING.keepAliveCheck), () => {
       this.cancel = null;
       const isDraining = connection.outboundBytes === 0 || connection.progress !== progress;
       if (host.upstream !== null && isDraining && this.isDelayedSince(sinceMs)) {
@@ -81,7 +77,7 @@ export class KeepAlive {
       replies.sendEarlyPing();
     }
     if (replies.lastAtMs > lastCheckMs) return;
-    const isSilent = host.nowMs() - replies.lastAtMs >= session.timeoutMs * SILENCE_FRACTION;
+    const isSilent = host.nowMs() - replies.lastAtMs >= session.timeoutMs * TIMING.unaskedReply;
     if (isSilent || this.isUnheard) replies.sendEarlyPing();
   }
 }

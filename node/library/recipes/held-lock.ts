@@ -2,6 +2,7 @@
  * A granted lock. Its `signal` is aborted on the loss of the session, the znode or the lease (the
  * time for which the session is certain to stay alive; see lease.ts).
  */
+import { SESSION_TIMING } from '../../core/session-timing.ts';
 import type { Lock } from '../api.ts';
 import type { Connection } from '../connection.ts';
 import { type CreatedInSession, deleteOwn } from '../create.ts';
@@ -10,8 +11,6 @@ import { isError, type LossReason, PicketError, withOutcome } from '../errors.ts
 import { nullIfMissing } from '../reads.ts';
 import type { Session } from '../session.ts';
 
-/** A holder's time to stop its work after the lease ends, as a fraction of the session timeout. */
-const GRACE_PER_TIMEOUT = 1 / 6;
 const LOSS_DETAILS: Readonly<Record<LossReason, string>> = {
   'in-doubt': 'the ensemble did not confirm the session in time',
   expired: 'the session has expired',
@@ -154,7 +153,9 @@ export class HeldLock implements Lock {
       const { session } = this.#znode;
       // Do not wait for the delete if the lock is lost: the ensemble is probably unreachable, and
       // the caller needs to learn of the loss promptly.
-      const waitMs = this.isHeld ? session.client.sessionTimeoutMs / 2 : 0;
+      const waitMs = this.isHeld
+        ? session.client.sessionTimeoutMs * SESSION_TIMING.library.lease
+        : 0;
       this.lose('released');
       lingering.get(session)?.delete(this);
       this.releasing = awaitBriefly(
@@ -182,7 +183,7 @@ export class HeldLock implements Lock {
   }
 
   private releaseAfterGrace(startMs = this.#connection.env.nowMs()): void {
-    const graceMs = this.session.client.sessionTimeoutMs * GRACE_PER_TIMEOUT;
+    const graceMs = this.session.client.sessionTimeoutMs * SESSION_TIMING.library.holderGrace;
     const waitMs = startMs + graceMs - this.#connection.env.nowMs();
     const release = () => void this.release().catch((error) => this.#connection.report(error));
     // A timer can fire up to a millisecond early.

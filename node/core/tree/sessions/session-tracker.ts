@@ -3,14 +3,12 @@
  * rounded up to whole steps, so sessions expire in batches and a touch is cheap. A new leader
  * starts with an empty tracker and gives every session its full timeout.
  */
+
 import { invariant } from '../../invariant.ts';
 import { ErrorCode } from '../../request/error-code.ts';
 import { type SessionId, SessionMap } from '../../session-id.ts';
+import { SESSION_TIMING } from '../../session-timing.ts';
 
-/** Clients ping within a third of their timeout. One that is silent for this share is late. */
-const LATE_FRACTION = 0.45;
-/** The same before a handshake, since a client may wait this long for a dead server. */
-const LATE_HANDSHAKE_FRACTION = 2 / 3;
 /** How long a late client counts as being on a slow link. */
 const SLOW_MS = 600_000;
 
@@ -88,7 +86,9 @@ export class SessionTracker {
     const session = this.tracked.get(id);
     if (session === undefined || session.isExpired || session.isClosing) return false;
     const grantedMs = timeoutMs ?? session.timeoutMs;
-    const lateMs = grantedMs * (isHandshake ? LATE_HANDSHAKE_FRACTION : LATE_FRACTION);
+    const { client, leader } = SESSION_TIMING;
+    // Before a handshake, the client may have waited for a dead server.
+    const lateMs = grantedMs * (isHandshake ? client.readTimeout : leader.lateTouch);
     if (nowMs - session.touchedAtMs > lateMs) session.slowUntilMs = nowMs + SLOW_MS;
     session.touchedAtMs = nowMs;
     const graceMs = nowMs < session.slowUntilMs ? this.slowGraceMs : this.graceMs;
