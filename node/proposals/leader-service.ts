@@ -1,24 +1,20 @@
 /**
  * Entry point of the `proposals` module, the leader's side of a write. It receives requests from
  * local clients (as `Upstream`) and from learners, and passes transactions to the Zab core
- * (`Proposer`). It also tracks the timeouts of all global sessions and proposes expirations. It
- * exists from when the leader has a quorum until it stops leading.
+ * (`Proposer`). It exists from when the leader has a quorum until it stops leading.
  *
- * It must never expire a session before reading pending input from clients, and never reorder the
- * requests of one client.
+ * It must never reorder the requests of one client.
  */
 
-import { type Cancel, type Clock, COARSE_STEP_MS } from '../core/clock.ts';
+import type { Cancel } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
-import type { Log } from '../core/log-sink.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { isWrite, OpCode, type WriteOpCode } from '../core/request/op-code.ts';
 import { Preparer } from '../core/request/prepare.ts';
 import type { ReconfigOptions, TxnSizes } from '../core/request/prepare-scope.ts';
 import type { Ids, Request, WriteRequest } from '../core/request/requests.ts';
-import { NO_SESSION, type SessionId, SessionMap } from '../core/session-id.ts';
+import { NO_SESSION, type SessionId } from '../core/session-id.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
-import { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
 import type { AgeOf } from '../core/tree/transient-nodes.ts';
 import type { Txn, TxnHeader } from '../core/tree/txn.ts';
 import type { RequestMessage, ZabMessage } from '../core/zab/messages.ts';
@@ -28,19 +24,14 @@ import { JuteReader } from '../jute/reader.ts';
 import { decodeRequest } from '../jute/requests.ts';
 import { asBuffer } from '../jute/txns.ts';
 import { SizeStats } from '../metrics/summary.ts';
-import type { Replica } from '../replica/replica.ts';
-import {
-  buildSessionSets,
-  type LocalSessions,
-  type SessionSet,
-} from '../sessions/local-sessions.ts';
 import type { Downstream, Upstream } from '../sessions/upstream.ts';
 import { createContainerWarner } from './container-warnings.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
+import { LeaderSessions, type LeaderSessionsOptions } from './leader-sessions.ts';
 import { PrepMetrics } from './prep-meter.ts';
 import { ProposalWindow, type RequestOrigin, type WindowLimits } from './proposal-window.ts';
 import { createQuotaWarner } from './quota-warnings.ts';
-import { SessionGate, type SessionVerdict, UNCHECKED } from './session-gate.ts';
+import { type SessionVerdict, UNCHECKED } from './session-gate.ts';
 import { type ContainerRules, TransientExpiry } from './transient-expiry.ts';
 import { TxnBuilder } from './txn-builder.ts';
 
@@ -61,11 +52,7 @@ export interface Proposer {
   resign(reason: string): void;
 }
 
-export interface LeaderServiceOptions {
-  readonly sid: number;
-  readonly tickTimeMs: number;
-  /** How far delays between the servers have raised the heartbeat timeout. */
-  readonly heartbeatRiseMs: () => number;
+export interface LeaderServiceOptions extends LeaderSessionsOptions {
   readonly skipAcl: boolean;
   readonly aclSchemes?: readonly string[];
   readonly anySaslUser?: string | undefined;
@@ -78,23 +65,13 @@ export interface LeaderServiceOptions {
   readonly sizes: TxnSizes;
   /** Present only with `reconfigEnabled`. */
   readonly reconfig?: ReconfigOptions | undefined;
-  readonly replica: Replica;
   readonly proposer: Proposer;
   readonly clients: Downstream;
-  /** This server's local sessions; null if they are disabled. */
-  readonly localSessions: LocalSessions | null;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 type ReconfigCallback = (version: Zxid | null) => void;
 
 const NO_CXID = 0;
-const EXPIRY_STEP_TICKS = 1 / 40;
-/** What a session gets beyond its timeout, for a delayed ping: usually, and on slow links. */
-const GRACE_TICKS = 3 / 8;
-const SLOW_GRACE_TICKS = 3 / 2;
-const GRACE_MS_MAX = 750;
 const SUPER_USER: Ids = [{ scheme: 'super', id: '' }];
 /** A session id and a timeout. */
 const REVALIDATE_BYTES = 12;
@@ -107,8 +84,7 @@ const UNTRUSTED: SessionVerdict = {
 export class LeaderService implements Upstream {
   private readonly options: LeaderServiceOptions;
   private readonly preparer: Preparer;
-  private readonly tracker: SessionTracker;
-  private readonly gate: SessionGate;
+  readonly sessions: LeaderSessions;
   private readonly prepMetrics: PrepMetrics;
   private readonly window: ProposalWindow;
   private isDrainScheduled = false;
@@ -118,9 +94,6 @@ export class LeaderService implements Upstream {
   private lastSyncToken = 0;
   /** Numbers the writes as they arrive, because a handshake overtakes those that are queued. */
   private lastRequestNumber = 0;
-  /** The sessions whose closeSession is in flight, with the revalidations that wait for it. */
-  private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
-  private cancelExpiry: Cancel | null = null;
   private cancelScan: Cancel | null = null;
   private ownReconfig: { readonly zxid: Zxid; readonly done: ReconfigCallback } | null = null;
   private isStopped = false;
@@ -162,40 +135,21 @@ export class LeaderService implements Upstream {
     this.window = new ProposalWindow(options.window, this.prepMetrics, () =>
       options.proposer.journalBacklogBytes(),
     );
-    const stepMs = Math.ceil(options.tickTimeMs * EXPIRY_STEP_TICKS);
-    this.tracker = new SessionTracker(stepMs, options.tickTimeMs * SLOW_GRACE_TICKS);
-    // The election has already delayed every expiry, so the usual grace starts with the first check.
-    this.setGrace(0);
-    this.gate = new SessionGate(this.tracker, options.sid, options.localSessions);
-    const nowMs = Math.floor(options.clock.monotonicMs());
-    for (const [id, timeoutMs] of options.replica.tree.sessions.entries()) {
-      this.tracker.track(id, timeoutMs, nowMs);
-    }
-    this.scheduleExpiry();
+    this.sessions = new LeaderSessions(options, (expired) => {
+      this.expiry.addSessions(expired);
+      this.expiry.propose();
+    });
     this.scheduleScan();
-  }
-
-  get sessionCount(): number {
-    return this.tracker.size;
   }
 
   get pendingSyncs(): number {
     return this.syncs.size;
   }
 
-  ownerOf(session: SessionId): number | null {
-    return this.tracker.ownerOf(session);
-  }
-
-  /** For `dump`: the sessions that expire together, and when, in milliseconds since 1970. */
-  sessionSets(): readonly SessionSet[] {
-    return buildSessionSets(this.tracker, this.options.clock);
-  }
-
   /** Stops proposing, because leadership is lost or about to be transferred. */
   stop(): void {
     this.isStopped = true;
-    this.cancelExpiry?.();
+    this.sessions.stop();
     this.cancelScan?.();
   }
 
@@ -256,7 +210,7 @@ export class LeaderService implements Upstream {
   }
 
   touch(session: SessionId, timeoutMs: number): void {
-    this.tracker.touch(session, timeoutMs, this.nowMs());
+    this.sessions.touch(session, timeoutMs);
   }
 
   // Learners
@@ -319,12 +273,7 @@ export class LeaderService implements Upstream {
     }
     if (header.zxid === this.ownReconfig?.zxid)
       this.ownReconfig.done(txn.type === OpCode.reconfig ? header.zxid : null);
-    if (txn.type !== OpCode.closeSession) return;
-    this.tracker.remove(header.session);
-    this.gate.recordClosed(header.session);
-    const waiters = this.awaitingClose.get(header.session) ?? [];
-    this.awaitingClose.delete(header.session);
-    for (const respond of waiters) respond(false);
+    if (txn.type === OpCode.closeSession) this.sessions.closeApplied(header.session);
   }
 
   journalFlushed(): void {
@@ -376,7 +325,9 @@ export class LeaderService implements Upstream {
     this.enqueue(origin, body.length, () => {
       const request = decodeWrite(opCode, body);
       const isMalformed = typeof request === 'number';
-      const verdict = isMalformed ? UNCHECKED : this.checkSession(session, request, owner, number);
+      const verdict = isMalformed
+        ? UNCHECKED
+        : this.sessions.admit(session, request, owner, number);
       this.proposeRequest(session, cxid, request, ids, isUntrusted === true ? UNTRUSTED : verdict);
     });
   }
@@ -412,32 +363,10 @@ export class LeaderService implements Upstream {
     this.proposalBytes.record(bytes.length);
     this.options.replica.metrics.counters.proposal_count += 1;
     this.window.recordProposed(zxid, bytes.length);
-    if (closesSession && this.tracker.has(session) && !this.awaitingClose.has(session))
-      this.awaitingClose.set(session, []);
+    if (closesSession) this.sessions.closeProposed(session);
     proposer.propose(zxid, bytes);
     this.prepMetrics.recordProposed(builtAtMs);
-    if (closesSession) this.tracker.setClosing(session);
     return zxid;
-  }
-
-  /** Whether the session may make this write. */
-  private checkSession(
-    session: SessionId,
-    request: WriteRequest,
-    owner: number,
-    requestNumber: number,
-  ): SessionVerdict {
-    switch (request.type) {
-      case OpCode.createSession:
-        this.tracker.track(session, request.timeoutMs, this.nowMs());
-        this.tracker.setOwner(session, owner);
-        return UNCHECKED;
-      case OpCode.closeSession:
-        // No check: this is the session's last request, and on expiry the leader itself issues it.
-        return UNCHECKED;
-      default:
-        return this.gate.check(session, owner, requestNumber);
-    }
   }
 
   /**
@@ -455,32 +384,20 @@ export class LeaderService implements Upstream {
     sid: number,
     respond: (isValid: boolean) => void,
   ): void {
-    if (this.tracker.touch(session, timeoutMs, this.nowMs(), true)) {
-      respond(this.tracker.setOwner(session, sid, this.lastRequestNumber));
-      return;
-    }
-    if (!this.tracker.has(session))
-      return this.enqueueSync(origin, REVALIDATE_BYTES, session, () => respond(false));
-    const waiters = this.awaitingClose.get(session);
-    if (waiters === undefined) this.awaitingClose.set(session, [respond]);
-    else waiters.push(respond);
+    if (this.sessions.resume(session, timeoutMs, sid, this.lastRequestNumber)) respond(true);
+    else if (this.sessions.has(session)) this.sessions.afterClose(session, () => respond(false));
+    else this.enqueueSync(origin, REVALIDATE_BYTES, session, () => respond(false));
   }
 
-  /**
-   * Grants a full timeout, and responds once a quorum has confirmed that no later leader had begun.
-   * It overtakes all proposals, so it must refuse a session whose end is already decided.
-   */
+  /** Grants a full timeout, and responds once a quorum has confirmed that no later leader had begun. */
   private renewFor(session: SessionId, respond: (isValid: boolean) => void): void {
     // The session's server repeats the renewal with the next leader.
     if (this.isStopped) return;
-    const { replica, proposer } = this.options;
-    const isEnding = this.tracker.awaitsClose(session) || this.awaitingClose.has(session);
     const isFull = this.syncs.size >= LIMITS.pendingSyncsMax;
-    if (isEnding || isFull || !replica.tree.sessions.has(session)) return respond(false);
-    this.tracker.touch(session, null, this.nowMs());
+    if (isFull || !this.sessions.renew(session)) return respond(false);
     this.lastSyncToken += 1;
     this.syncs.set(this.lastSyncToken, () => respond(true));
-    proposer.confirm(this.lastSyncToken);
+    this.options.proposer.confirm(this.lastSyncToken);
   }
 
   /**
@@ -498,7 +415,7 @@ export class LeaderService implements Upstream {
     if (origin !== null && this.syncs.size >= LIMITS.pendingSyncsMax) {
       return this.disconnect(origin, `${this.syncs.size} syncs are waiting for a quorum`);
     }
-    this.tracker.touch(session, null, this.nowMs());
+    this.sessions.touch(session);
     this.enqueue(origin, bytes, () => {
       this.closeIfExpired(session);
       this.lastSyncToken += 1;
@@ -509,42 +426,8 @@ export class LeaderService implements Upstream {
 
   /** Proposes closeSession and returns its zxid. Null if the session is alive or closing. */
   private closeIfExpired(session: SessionId): Zxid | null {
-    if (!this.tracker.awaitsClose(session)) return null;
+    if (!this.sessions.awaitsClose(session)) return null;
     return this.proposeRequest(session, NO_CXID, { type: OpCode.closeSession }, [], UNCHECKED);
-  }
-
-  private scheduleExpiry(): void {
-    const { clock, tickTimeMs } = this.options;
-    const intervalMs = Math.floor(tickTimeMs / 2);
-    const dueMs = (this.tracker.nextDeadlineMs() ?? Number.POSITIVE_INFINITY) - this.nowMs();
-    const delayMs = Math.max(1, Math.min(intervalMs, dueMs));
-    const scheduledAtMs = this.nowMs() + delayMs;
-    // Read any pings that arrived during a process pause before expiring sessions.
-    const expire = (): void => clock.afterIteration(() => this.expire(scheduledAtMs));
-    const isNear = dueMs < intervalMs + COARSE_STEP_MS;
-    this.cancelExpiry = clock.after(delayMs, expire, isNear ? undefined : 'coarse');
-  }
-
-  private setGrace(usualMs: number): void {
-    const { tickTimeMs, heartbeatRiseMs } = this.options;
-    this.tracker.graceMs = Math.min(usualMs + 2 * heartbeatRiseMs(), tickTimeMs * SLOW_GRACE_TICKS);
-  }
-
-  private expire(scheduledAtMs: number): void {
-    if (this.isStopped) return;
-    // Extend sessions after a process pause. Learners report session activity only in reply to a
-    // ping, and this leader sent no pings during the pause.
-    const pausedMs = this.nowMs() - scheduledAtMs;
-    const { tickTimeMs } = this.options;
-    if (pausedMs > Math.min(tickTimeMs, COARSE_STEP_MS))
-      this.tracker.postpone(pausedMs, this.nowMs());
-    this.setGrace(Math.min(tickTimeMs * GRACE_TICKS, GRACE_MS_MAX));
-    const expired = this.tracker.takeExpired(this.nowMs());
-    this.logExpired(expired);
-    this.options.replica.metrics.counters.stale_sessions_expired += expired.length;
-    this.expiry.addSessions(expired);
-    this.expiry.propose();
-    if (!this.isStopped) this.scheduleExpiry();
   }
 
   private scheduleScan(): void {
@@ -559,29 +442,11 @@ export class LeaderService implements Upstream {
     this.scheduleScan();
     // A scan would find the same znodes again, and count them against the rate limit.
     if (this.expiry.isDeletingNodes) return;
-    this.expiry.addNodes(this.transients.collectExpired(this.nowMs()));
+    const nowMs = Math.floor(this.options.clock.monotonicMs());
+    this.expiry.addNodes(this.transients.collectExpired(nowMs));
     this.expiry.propose();
   }
-
-  /** Logs one summary line, because many sessions can expire after a network failure. */
-  private logExpired(expired: readonly SessionId[]): void {
-    const { log } = this.options;
-    for (const session of expired) log.debug(`session ${session} has expired`);
-    if (expired.length === 1) log.info(`session ${expired[0]} has expired`);
-    else if (expired.length > 1) {
-      const listedIds = expired.slice(0, EXPIRED_LOGGED_MAX).join(', ');
-      const suffix = expired.length > EXPIRED_LOGGED_MAX ? ' and others' : '';
-      log.info(`${expired.length} sessions have expired: ${listedIds}${suffix}`);
-    }
-  }
-
-  private nowMs(): number {
-    return Math.floor(this.options.clock.monotonicMs());
-  }
 }
-
-/** Maximum number of expired sessions listed in one log line. */
-const EXPIRED_LOGGED_MAX = 10;
 
 /** Decodes a write request, or returns the error code to reply with. */
 function decodeWrite(opCode: number, body: Uint8Array): WriteRequest | ErrorCode {

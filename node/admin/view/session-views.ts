@@ -20,7 +20,7 @@ export function sessionsView(runtime: PeerRuntime): SessionsView {
     global:
       leaderService === null
         ? { kind: 'known', sessions: replica.tree.sessions.entries() }
-        : { kind: 'tracked', sets: leaderService.sessionSets() },
+        : { kind: 'tracked', sets: leaderService.sessions.sets },
     local: hasLocal ? localSessions.sets : null,
   };
 }

@@ -57,7 +57,8 @@ export function describeSession(
   const client = clients.connectedSession(id);
   const timeoutMs = client?.timeoutMs ?? tree.sessions.get(id);
   if (timeoutMs === undefined) return null;
-  const knownSid = client === undefined ? (leaderService?.ownerOf(id) ?? null) : config.sid;
+  const knownSid =
+    client === undefined ? (leaderService?.sessions.ownerOf(id) ?? null) : config.sid;
   const [oldest] = tree.ephemeralNodesOf(id);
   const readable = oldest !== undefined && access.canRead(oldest.acl) ? oldest : null;
   const mayBeRegistryEntry = readable !== null && readable.dataLength <= REGISTRY_ENTRY_BYTES_MAX;
