@@ -24,6 +24,12 @@ export interface Clock extends Timers {
   wallMs(): number;
 }
 
+/** The pauses of this process, as the runtime measures them. */
+export interface Pauses {
+  /** The sum of the pauses longer than `minMs`, from the first call with that value until now. */
+  totalMs(minMs: number, nowMs: number): number;
+}
+
 export const COARSE_STEP_MS = 500;
 
 export function nearestCoarseStepMs(nowMs: number): number {

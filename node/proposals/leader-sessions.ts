@@ -4,7 +4,7 @@
  *
  * It must never expire a session before reading pending input, or renew one whose end is decided.
  */
-import { type Cancel, type Clock, COARSE_STEP_MS } from '../core/clock.ts';
+import { type Cancel, type Clock, COARSE_STEP_MS, type Pauses } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { WriteRequest } from '../core/request/requests.ts';
@@ -27,6 +27,7 @@ export interface LeaderSessionsOptions {
   /** This server's local sessions; null if they are disabled. */
   readonly localSessions: LocalSessions | null;
   readonly clock: Clock;
+  readonly pauses: Pauses;
   readonly log: Log;
 }
 
@@ -48,6 +49,8 @@ export class LeaderSessions {
   private readonly closeWaiters = new SessionMap<(() => void)[]>();
   private cancelExpiry: Cancel | null = null;
   private isStopped = false;
+  /** The pauses for which sessions have been extended. */
+  private pausedMs: number;
 
   constructor(options: LeaderSessionsOptions, onExpired: LeaderSessions['onExpired']) {
     this.options = options;
@@ -61,6 +64,7 @@ export class LeaderSessions {
     for (const [id, timeoutMs] of options.replica.tree.sessions.entries()) {
       this.tracker.track(id, timeoutMs, nowMs);
     }
+    this.pausedMs = this.totalPausedMs();
     this.scheduleExpiry();
   }
 
@@ -151,27 +155,30 @@ export class LeaderSessions {
     const intervalMs = Math.floor(tickTimeMs / 2);
     const dueMs = (this.tracker.nextDeadlineMs() ?? Number.POSITIVE_INFINITY) - this.nowMs();
     const delayMs = Math.max(1, Math.min(intervalMs, dueMs));
-    const scheduledAtMs = this.nowMs() + delayMs;
     // Read any pings that arrived during a process pause before expiring sessions.
-    const expire = (): void => clock.afterIteration(() => this.expire(scheduledAtMs));
+    const expire = (): void => clock.afterIteration(() => this.expire());
     const isNear = dueMs < intervalMs + COARSE_STEP_MS;
     this.cancelExpiry = clock.after(delayMs, expire, isNear ? undefined : 'coarse');
   }
 
-  private expire(scheduledAtMs: number): void {
+  private expire(): void {
     if (this.isStopped) return;
     // Extend sessions after a process pause. Learners report session activity only in reply to a
     // ping, and this leader sent no pings during the pause.
-    const pausedMs = this.nowMs() - scheduledAtMs;
-    const { tickTimeMs } = this.options;
-    if (pausedMs > Math.min(tickTimeMs, COARSE_STEP_MS))
-      this.tracker.postpone(pausedMs, this.nowMs());
-    this.setGrace(Math.min(tickTimeMs * GRACE_TICKS, GRACE_MS_MAX));
+    const pausedMs = this.totalPausedMs();
+    if (pausedMs > this.pausedMs) this.tracker.postpone(pausedMs - this.pausedMs, this.nowMs());
+    this.pausedMs = pausedMs;
+    this.setGrace(Math.min(this.options.tickTimeMs * GRACE_TICKS, GRACE_MS_MAX));
     const expired = this.tracker.takeExpired(this.nowMs());
     this.logExpired(expired);
     this.options.replica.metrics.counters.stale_sessions_expired += expired.length;
     this.onExpired(expired);
     if (!this.isStopped) this.scheduleExpiry();
+  }
+
+  private totalPausedMs(): number {
+    const { pauses, tickTimeMs, clock } = this.options;
+    return Math.floor(pauses.totalMs(Math.min(tickTimeMs, COARSE_STEP_MS), clock.monotonicMs()));
   }
 
   private setGrace(usualMs: number): void {

@@ -3,13 +3,14 @@
  * clock. Time without power, without a quorum or with the process paused is excluded, because no
  * client could renew a TTL znode then.
  */
-import type { Cancel, Clock } from '../core/clock.ts';
+import type { Cancel, Clock, Pauses } from '../core/clock.ts';
 
 export interface ServedTimeOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
+  readonly pauses: Pauses;
   /** The time served by earlier incarnations. */
   readonly servedMs: number;
-  /** The sampling interval. A process pause counts as at most two intervals. */
+  /** The sampling interval. A longer pause of the process does not count. */
   readonly intervalMs: number;
   readonly onSample: () => void;
 }
@@ -34,7 +35,7 @@ export class ServedTime {
 
   begin(): void {
     if (this.sampledAtMs !== null) return;
-    this.sampledAtMs = this.options.clock.monotonicMs();
+    this.sampledAtMs = this.runningMs();
     this.scheduleSample();
   }
 
@@ -46,10 +47,16 @@ export class ServedTime {
 
   private sample(): void {
     if (this.sampledAtMs === null) return;
-    const { clock, intervalMs } = this.options;
+    const runningMs = this.runningMs();
+    this.servedMs += Math.max(0, runningMs - this.sampledAtMs);
+    this.sampledAtMs = runningMs;
+  }
+
+  /** The monotonic clock without the pauses. */
+  private runningMs(): number {
+    const { clock, pauses, intervalMs } = this.options;
     const nowMs = clock.monotonicMs();
-    this.servedMs += Math.min(nowMs - this.sampledAtMs, 2 * intervalMs);
-    this.sampledAtMs = nowMs;
+    return nowMs - pauses.totalMs(intervalMs, nowMs);
   }
 
   private scheduleSample(): void {

@@ -6,7 +6,7 @@
  */
 
 import path from 'node:path';
-import type { Clock } from '../core/clock.ts';
+import type { Clock, Pauses } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
@@ -23,6 +23,7 @@ export interface TransientAgesOptions {
   readonly directory: string;
   readonly replica: Replica;
   readonly clock: Clock;
+  readonly pauses: Pauses;
   readonly tickTimeMs: number;
   readonly log: Log;
 }
@@ -54,6 +55,7 @@ export class TransientAges {
     this.ages = new TxnAges(saved?.points);
     this.servedTime = new ServedTime({
       clock: options.clock,
+      pauses: options.pauses,
       servedMs: saved?.nowMs ?? 0,
       intervalMs: options.tickTimeMs,
       onSample: () => this.saveIfDue(),

@@ -6,6 +6,7 @@ import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { buildZabConfig } from '../config/zab-config.ts';
 import { formatServers } from '../core/boards/domains.ts';
+import type { Pauses } from '../core/clock.ts';
 import type { Limits } from '../core/limits.ts';
 import { printable } from '../core/printable.ts';
 import type { ReconfigOptions } from '../core/request/prepare-scope.ts';
@@ -334,9 +335,11 @@ export function newClientPort(
 export function newTransientAges(
   { config, disk, clock, log }: PeerRuntimeOptions,
   replica: Replica,
+  pauses: Pauses,
 ): TransientAges {
   const directory = snapshotDirectoryOf(config);
-  return new TransientAges({ disk, directory, replica, clock, tickTimeMs: config.tickTimeMs, log });
+  const { tickTimeMs } = config;
+  return new TransientAges({ disk, directory, replica, clock, pauses, tickTimeMs, log });
 }
 
 export function newLeaderService(
@@ -347,6 +350,7 @@ export function newLeaderService(
   proposer: Proposer,
   clients: ClientService,
   zab: ZabPeer,
+  pauses: Pauses,
 ): LeaderService {
   const logLimiter = new LogLimiter(clock);
   const reconfig: ReconfigOptions = {
@@ -377,6 +381,7 @@ export function newLeaderService(
     clients,
     localSessions: config.localSessions === 'off' ? null : clients.localSessions,
     clock,
+    pauses,
     log,
   });
 }

@@ -52,6 +52,7 @@ import type { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
 import { HALT_EXIT_CODES, startPort } from './halt.ts';
 import type { MemberList } from './member-list.ts';
+import { PauseMonitor } from './pause-monitor.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 import {
   newClientPort,
@@ -101,6 +102,7 @@ export class PeerRuntime {
   private readonly ages: TransientAges;
   private readonly waitMonitor: WaitMonitor;
   readonly slowFlushes: SlowFlushMonitor;
+  private readonly pauses: PauseMonitor;
   private readonly inbox: Input[] = [];
   private inProcessClients: InProcessClients | null = null;
   private scrubber: Scrubber | null = null;
@@ -126,6 +128,7 @@ export class PeerRuntime {
     this.options = options;
     this.peerMetrics = new PeerMetrics(this.metrics, clock);
     this.config = config;
+    this.pauses = new PauseMonitor(clock);
     this.slowFlushes = new SlowFlushMonitor(config.fsyncWarningMs, clock, log);
     const store = (): Store => this.store;
     const step = (input: Input): void => this.step(input);
@@ -145,7 +148,7 @@ export class PeerRuntime {
     this.hasBootstrapMarker = loaded.isBootstrapping;
     this.leaderSnapshot = new LeaderSnapshot(config, store);
     this.replica = newReplica(options, loaded.tree, this.metrics, this.limits);
-    this.ages = newTransientAges(options, this.replica);
+    this.ages = newTransientAges(options, this.replica, this.pauses);
     this.zab = newZabPeer(options, wiring.incarnation, loaded);
     this.votersFile = wiring.newStateFile(VOTERS_FILE_NAME, 'votersStored');
     this.ensembleFile = wiring.newStateFile(ENSEMBLE_FILE_NAME, 'idStored');
@@ -154,8 +157,8 @@ export class PeerRuntime {
     this.guard = wiring.newDivergenceGuard(loaded);
     this.clients = newClientService(options, this.limits, this.replica, this.zab);
     this.net = wiring.newEnsembleNet();
-    const { limits, zab, net, replica, ages, clients } = this;
-    const parts = { options, limits, zab, net, replica, ages, clients, step };
+    const { limits, zab, net, replica, ages, clients, pauses } = this;
+    const parts = { options, limits, zab, net, replica, ages, clients, pauses, step };
     this.service = new RoleService({
       ...parts,
       get store() {
@@ -253,6 +256,10 @@ export class PeerRuntime {
     await this.net?.start();
     if (this.config.clientPort !== 0) await startPort(ExitCode.clientPort, this.clientPort.start());
     if (this.isHalted) return;
+    this.pauses.start((pauseMs) => {
+      this.metrics.detailed.jvm_pause_time_ms.record(pauseMs);
+      this.metrics.longest.pause.record(pauseMs);
+    });
     this.slowFlushes.startMonitoring(() => this.pendingFlushMs);
     watchDiskStalls(() => (this.isHalted ? 0 : this.pendingFlushMs));
     this.waitMonitor.start();
@@ -412,10 +419,13 @@ export class PeerRuntime {
     const delayMs = Math.max(0, Math.ceil(deadlineMs - this.options.clock.monotonicMs()));
     this.cancelTick = this.options.clock.after(delayMs, () => {
       this.tickAtMs = Number.POSITIVE_INFINITY;
+      this.pauses.measure(deadlineMs);
       // Usually the deadline has since been postponed, for example by a heartbeat from the leader.
       if (this.zab.deadlineMs > this.options.clock.monotonicMs()) return this.scheduleTick();
       // Read any packets that arrived during a process pause before checking timeouts.
-      this.options.clock.afterIteration(() => this.step({ type: 'tick' }));
+      this.options.clock.afterIteration(() =>
+        this.step({ type: 'tick', pausedMs: this.pauses.measure(this.zab.deadlineMs) }),
+      );
     });
   }
 
@@ -615,6 +625,7 @@ export class PeerRuntime {
     this.boards.stop();
     this.waitMonitor.stop();
     this.slowFlushes.stop();
+    this.pauses.stop();
   }
 
   /** A failed write or flush is never retried, because the state of the disk is unknown. */

@@ -2,6 +2,7 @@
  * The role-specific part of client service: a leader turns requests into transactions, and a
  * learner forwards them to the leader. Each service lasts as long as its role.
  */
+import type { Pauses } from '../core/clock.ts';
 import { assertNever } from '../core/invariant.ts';
 import type { Limits } from '../core/limits.ts';
 import type { Input } from '../core/zab/inputs.ts';
@@ -28,6 +29,7 @@ export interface RoleServiceParts {
   readonly replica: Replica;
   readonly ages: TransientAges;
   readonly clients: ClientService;
+  readonly pauses: Pauses;
   readonly step: (input: Input) => void;
 }
 
@@ -73,10 +75,20 @@ export class RoleService {
   }
 
   private startLeading(epoch: number): void {
-    const { options, limits, zab, store, net, replica, ages, clients, step } = this.parts;
+    const { options, limits, zab, store, net, replica, ages, clients, pauses, step } = this.parts;
     const { config, clock: timers } = options;
-    this.proposer = new BatchProposer({ zab, step, timers, store, net });
-    const service = newLeaderService(options, limits, replica, ages, this.proposer, clients, zab);
+    const proposer = new BatchProposer({ zab, step, timers, store, net });
+    this.proposer = proposer;
+    const service = newLeaderService(
+      options,
+      limits,
+      replica,
+      ages,
+      proposer,
+      clients,
+      zab,
+      pauses,
+    );
     this.leaderService = service;
     // leaderServes=no applies only if other servers can serve the clients.
     if (config.leaderServes || config.servers.length <= 1) clients.begin(service, epoch);

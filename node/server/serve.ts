@@ -22,7 +22,6 @@ import { type Fault, RunDirectoryFaultStore } from '../runtime/board/fault-store
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf, HaltError, startPort } from '../runtime/halt.ts';
 import { createLogger } from '../runtime/logger.ts';
-import { monitorPauses } from '../runtime/pause-monitor.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
 import { markFullDisk, refuseFullDisk } from './free-space.ts';
@@ -195,13 +194,7 @@ function startMonitors(
   { runtime, flash, sampler }: ServerParts,
 ): () => void {
   manager?.startWatchdog(systemClock, () => runtime.pendingFlushMs < STALLED_MS);
-  const { detailed, longest } = runtime.metrics;
-  const stopPauseMonitor = monitorPauses((pauseMs) => {
-    detailed.jvm_pause_time_ms.record(pauseMs);
-    longest.pause.record(pauseMs);
-  }, systemClock);
   const stops = [
-    stopPauseMonitor,
     flash.start(),
     sampler.start(),
     monitorRenames(runtime, log),

@@ -124,6 +124,8 @@ export class ZabContext {
   readonly history: History;
   readonly heartbeats: Heartbeats;
   nowMs = 0;
+  /** For how long a pause of this process has delayed the current tick. */
+  pausedMs = 0;
   hasHalted = false;
   private outputs: Output[] = [];
   private readonly rules = new OutputRules(this);

@@ -14,8 +14,8 @@ export type Input =
   | { readonly type: 'probe' }
   /** From now on, only probe: never vote, follow or lead. */
   | { readonly type: 'abstain' }
-  /** Time has passed; sent when `deadlineMs` is reached. */
-  | { readonly type: 'tick' }
+  /** Time has passed; sent when `deadlineMs` is reached, or `pausedMs` later. */
+  | { readonly type: 'tick'; readonly pausedMs?: number }
   /**
    * From the election port. The sender's configuration is adopted only if `isTrusted`: the sender
    * is authenticated or has the address of a member.

@@ -278,6 +278,7 @@ export class ZabPeer {
     // Any input may be the first after a suspension has ended, and `dueMs` then skips that end.
     const hasSuspensionEnded = this.election !== null && nowMs >= this.undialable.dueMs;
     this.ctx.nowMs = nowMs;
+    this.ctx.pausedMs = input.type === 'tick' ? (input.pausedMs ?? 0) : 0;
     this.route(input);
     if (hasSuspensionEnded) this.tick();
     const role = this.leader ?? this.learner;

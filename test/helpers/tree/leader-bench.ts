@@ -2,6 +2,7 @@
  * A leader service without an ensemble. Its proposals commit immediately or on demand, and its
  * sessions run on virtual time.
  */
+
 import assert from 'node:assert/strict';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -15,6 +16,7 @@ import { decodeTxn } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { LeaderService } from '../../../node/proposals/leader-service.ts';
 import { Replica } from '../../../node/replica/replica.ts';
+import { PauseMonitor } from '../../../node/runtime/pause-monitor.ts';
 import { LocalSessions } from '../../../node/sessions/local-sessions.ts';
 import { quietLog } from '../mqtt/mqtt.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
@@ -30,6 +32,7 @@ export interface RecordedProposal {
 
 export class LeaderHarness {
   readonly clock = new VirtualClock(1_000_000);
+  private readonly pauses = new PauseMonitor(this.clock);
   readonly tree: DataTree;
   readonly proposed: RecordedProposal[] = [];
   readonly sent: ZabMessage[] = [];
@@ -45,6 +48,7 @@ export class LeaderHarness {
   constructor(hasLocalSessions = false, tree = new DataTree()) {
     this.hasLocalSessions = hasLocalSessions;
     this.tree = tree;
+    this.pauses.start(() => undefined);
   }
 
   /** Applies a createSession from an earlier epoch. */
@@ -108,6 +112,7 @@ export class LeaderHarness {
       },
       localSessions: this.hasLocalSessions ? local : null,
       clock,
+      pauses: this.pauses,
       log: quietLog,
     });
     this.service = service;

@@ -190,7 +190,8 @@ export class ZabCluster {
     const deadline = peer.deadlineMs;
     if (deadline === Number.POSITIVE_INFINITY) return;
     this.time.at(Math.max(deadline, this.nowMs + 1), () => {
-      if (node.peer === peer && peer.deadlineMs <= this.nowMs) this.input(node, { type: 'tick' });
+      const pausedMs = this.nowMs - peer.deadlineMs;
+      if (node.peer === peer && pausedMs >= 0) this.input(node, { type: 'tick', pausedMs });
     });
   }
 

@@ -79,7 +79,7 @@ export class PeerDriver {
   /** Advances time, then ticks. */
   advance(ms: number): string[] {
     this.nowMs += ms;
-    return this.step({ type: 'tick' });
+    return this.step({ type: 'tick', pausedMs: Math.max(0, this.nowMs - this.peer.deadlineMs) });
   }
 
   /** Advances time without a tick. */

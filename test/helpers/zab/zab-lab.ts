@@ -181,7 +181,7 @@ export class ZabLab {
       }
       if (nextNode === undefined) break;
       this.nowMs = Math.max(this.nowMs, deadlineOf(nextNode));
-      this.input(nextNode, { type: 'tick' });
+      this.input(nextNode, { type: 'tick', pausedMs: this.nowMs - deadlineOf(nextNode) });
     }
     this.nowMs = end;
   }

@@ -2,7 +2,12 @@
  * A board's clocks. The monotonic clock starts with the process and may drift. The wall clock may
  * jump at any time, so only timestamps may depend on it.
  */
-import type { Cancel, Clock } from '../../../node/core/clock.ts';
+import {
+  type Cancel,
+  type Clock,
+  COARSE_STEP_MS,
+  nearestCoarseStepMs,
+} from '../../../node/core/clock.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 import type { SimMachine } from './sim-machine.ts';
 
@@ -74,9 +79,13 @@ export class SimClock implements Clock {
     this.wallOffsetMs += byMs;
   }
 
-  after(delayMs: number, action: () => void): Cancel {
+  after(delayMs: number, action: () => void, precision?: 'coarse'): Cancel {
     let isCancelled = false;
-    const dueMs = this.monotonicMs() + Math.max(0, delayMs);
+    const nowMs = this.monotonicMs();
+    const isAligned = precision === 'coarse' && delayMs > 0 && delayMs % COARSE_STEP_MS === 0;
+    const alignedMs = isAligned ? nearestCoarseStepMs(nowMs) - nowMs : 0;
+    const waitMs = Math.max(0, delayMs + alignedMs);
+    const dueMs = nowMs + waitMs;
     const wait = (ms: number): void => {
       const { rate } = this.crystal;
       // A slow crystal may recover at any time, and its timers must then be on time again.
@@ -89,7 +98,7 @@ export class SimClock implements Clock {
         else action();
       });
     };
-    wait(Math.max(0, delayMs));
+    wait(waitMs);
     return () => {
       isCancelled = true;
     };

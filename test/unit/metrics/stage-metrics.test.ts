@@ -12,7 +12,7 @@ import { Summary } from '../../../node/metrics/summary.ts';
 import { QuorumLink } from '../../../node/net/peer/quorum-link.ts';
 import { PrepMetrics } from '../../../node/proposals/prep-meter.ts';
 import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
-import { monitorPauses } from '../../../node/runtime/pause-monitor.ts';
+import { PauseMonitor } from '../../../node/runtime/pause-monitor.ts';
 import type { Pending } from '../../../node/sessions/pending-request.ts';
 import { SessionQueue } from '../../../node/sessions/session-queue.ts';
 import {
@@ -284,17 +284,18 @@ describe('the pause monitor', () => {
     const clock = new VirtualClock();
     const pauses = new Summary();
     let lateMs = 0;
-    const end = monitorPauses((ms) => pauses.record(ms), {
+    const monitor = new PauseMonitor({
       nowMs: () => clock.nowMs() + lateMs,
       after: (delayMs, action) => clock.after(delayMs, action),
       afterIteration: (action) => clock.afterIteration(action),
     });
+    monitor.start((ms) => pauses.record(ms));
     clock.time.runFor(500);
     assert.deepEqual(countAndSum(pauses), [1, 0]);
     lateMs = 120;
     clock.time.runFor(500);
     assert.deepEqual(countAndSum(pauses), [2, 120]);
-    end();
+    monitor.stop();
     clock.time.runFor(5000);
     assert.equal(pauses.count, 2);
   });

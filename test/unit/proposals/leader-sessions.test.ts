@@ -79,6 +79,21 @@ test('a session gets a tick and a half more after a late ping, or while the serv
   }
 });
 
+test('sessions are extended once by a long pause of the leader, and not by a short one', () => {
+  for (const [pausedMs, expiresAtMs] of [
+    [400, 5025],
+    [3000, 8025],
+  ] as const) {
+    const harness = new LeaderHarness();
+    harness.restoreSession(LONG, 5000);
+    harness.lead();
+    harness.clock.time.runFor(1000);
+    harness.clock.time.nowMs += 500 + pausedMs;
+    harness.clock.time.runFor(10_000);
+    assert.deepEqual(harness.closedSessions(), [`${LONG} at ${expiresAtMs}`]);
+  }
+});
+
 test('a handshake with a shorter timeout does not bring the expiry forward', () => {
   const harness = new LeaderHarness();
   harness.restoreSession(LONG, 5000);

@@ -6,6 +6,7 @@ import { CreateMode } from '../../../node/core/request/requests.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { Replica } from '../../../node/replica/replica.ts';
 import { TransientAges } from '../../../node/replica/transient-ages.ts';
+import { PauseMonitor } from '../../../node/runtime/pause-monitor.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { cloneTree, create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
@@ -33,11 +34,14 @@ class TestServer {
   start(): TransientAges {
     this.clock = new VirtualClock();
     this.replica = new Replica(this.driver.tree, null);
+    const pauses = new PauseMonitor(this.clock);
+    pauses.start(() => undefined);
     this.ages = new TransientAges({
       disk: this.disk,
       directory: DIRECTORY,
       replica: this.replica,
       clock: this.clock,
+      pauses,
       tickTimeMs: TICK_MS,
       log: {
         debug() {},
@@ -155,7 +159,7 @@ test('time without a quorum or with the process paused does not count', () => {
   server.ages.setServing(true);
   server.serve(10 * SECOND);
   server.clock.time.nowMs += HOUR;
-  assert.equal(server.ages.ageOf(first), 20 * SECOND + 2 * TICK_MS);
+  assert.equal(server.ages.ageOf(first), 20.5 * SECOND, 'a pause begins at the next timer');
 });
 
 test('a damaged file resets the ages with a warning', () => {

@@ -95,11 +95,11 @@ export class LeaderHeartbeat {
 
   /** Sends a ping with `zxid` to each learner that is due one. */
   sendPings(handlers: Iterable<LearnerHandler>, zxid: number): void {
-    const { nowMs, config } = this.ctx;
+    const { nowMs, pausedMs, config } = this.ctx;
     // Restart the learners' timeouts if this process stalled: it read nothing, so their silence is
     // not evidence of failure. The learners also need a full timeout: whatever stalled the leader,
     // such as a large transaction, will soon stall them for the same length of time.
-    if (nowMs - this.nextMs > config.heartbeatLimitMs / 2) this.lastStallMs = nowMs;
+    if (pausedMs > config.heartbeatLimitMs / 2) this.lastStallMs = nowMs;
     this.nextMs = nowMs + this.maxIntervalMs;
     for (const handler of handlers) {
       if (!handler.isForwarding && !handler.hasEarlyHeartbeats) continue;

@@ -51,12 +51,12 @@ export class LearnerLag {
 
   /** Call before the pings of each heartbeat, while this leader serves. */
   update(): void {
-    const { history, nowMs, config } = this.ctx;
+    const { history, nowMs, pausedMs, config } = this.ctx;
     const isNewCommit = history.committed !== this.commits.at(-1)?.zxid;
     if (isNewCommit || history.outstanding === 0) this.unstalledAtMs = nowMs;
-    // The cap excludes a pause of this process, in which it read no ACK.
-    if (!this.isQuorumStalled)
-      this.clockMs += Math.min(nowMs - this.updatedAtMs, config.tickTimeMs);
+    // This process read no ACK while it was paused.
+    const excusedMs = Math.max(0, pausedMs - config.tickTimeMs / 2);
+    if (!this.isQuorumStalled) this.clockMs += Math.max(0, nowMs - this.updatedAtMs - excusedMs);
     if (isNewCommit) this.recordCommit();
     for (const handler of this.handlers.values())
       if (handler.phase === 'synced') this.review(handler);

@@ -128,12 +128,11 @@ export class LeaderMonitor {
 
   /** The reason to abandon the leader, or null. */
   check(isServing: boolean): string | null {
-    const { nowMs, syncLimitMs } = this.ctx;
+    const { nowMs, pausedMs, syncLimitMs } = this.ctx;
     const limitMs = this.limitMs(isServing);
-    const overdueMs = nowMs - this.sinceMs - limitMs;
-    if (overdueMs <= 0) return null;
+    if (nowMs - this.sinceMs <= limitMs) return null;
     const silenceMs = nowMs - this.lastReceivedMs;
-    const wasStalled = limitMs < syncLimitMs && overdueMs > limitMs / 4 && silenceMs <= syncLimitMs;
+    const wasStalled = limitMs < syncLimitMs && pausedMs > limitMs / 4 && silenceMs <= syncLimitMs;
     if (wasStalled) {
       this.sinceMs = nowMs;
       return null;
