@@ -24,7 +24,7 @@ export const SESSION_TIMING = {
     close: 9 / 10,
     /** A ping behind delayed requests is answered within two such intervals. */
     keepAliveCheck: 1 / 10,
-    /** A waiting client that has not pinged gets a ping reply after this. */
+    /** A waiting client that has opted in gets a ping reply after this, even without a ping. */
     unaskedReply: 1 / 5,
     /** An election holds a client for this long after its last request or reply. */
     electionHold: 1 / 2,

@@ -57,6 +57,8 @@ export class ClientSession implements HostedSession {
   renewsItself = false;
   /** The client asks about its interrupted writes: see jute/replay.ts. */
   wantsReplay = false;
+  /** The client has shown that it is ours, and so pairs replies by their xid. */
+  acceptsUnaskedReplies = false;
   private hasWritten = false;
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;
@@ -164,9 +166,18 @@ export class ClientSession implements HostedSession {
   /** Passes a frame to admission control, unless it would overtake a read that waits for memory. */
   receive(frame: Buffer): void {
     if (this.mayRenew) this.host.touch(this);
-    if (this.connection.awaitsTurn && !isReadOrPing(frame)) this.connection.holdBack(frame);
+    const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
+    const isPing = opCode === OpCode.ping;
+    if (isPing && this.awaitsAdmission) this.handleFrame(frame);
+    else if (this.connection.awaitsTurn && !isPing && !READS.has(opCode))
+      this.connection.holdBack(frame);
     else this.host.admission.submit(this, frame);
     this.keepAlive.watch();
+  }
+
+  /** Whether requests wait for their turn, which a ping need not do. In an election, it must. */
+  private get awaitsAdmission(): boolean {
+    return this.mayRenew && this.host.upstream !== null && this.host.admission.hasQueued(this);
   }
 
   /** Handles one request frame. With `isThrottled`, the request waited too long and is rejected. */
@@ -395,7 +406,7 @@ export class ClientSession implements HostedSession {
     switch (item.kind) {
       case 'ping':
         if (item.isAnswered === true) return;
-        if (this.expiryGuard.isInDoubt) return this.expiryGuard.holdPing();
+        if (this.expiryGuard.isInDoubt) return this.replies.holdPing();
         this.replies.send(OpCode.ping, item.xid, zxid, item.startMs, (writer) =>
           writeHeaderReply(writer, Xid.ping, zxid, ErrorCode.ok),
         );
@@ -414,6 +425,7 @@ export class ClientSession implements HostedSession {
         this.connection.end();
         return;
       case 'refusal':
+        this.replies.releasePings();
         // As in ZooKeeper, the reply to an unknown request carries no zxid.
         this.connection.write((writer) =>
           writeHeaderReply(writer, item.xid, item.isLast ? NO_ZXID : zxid, item.err),
@@ -433,9 +445,4 @@ export class ClientSession implements HostedSession {
     if (token === null) throw new JuteError('SASL token is null');
     this.login.onSaslToken(xid, token);
   }
-}
-
-function isReadOrPing(frame: Buffer): boolean {
-  const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
-  return opCode === OpCode.ping || READS.has(opCode);
 }

@@ -22,7 +22,6 @@ export class ExpiryGuard implements TouchListener {
   /** Infinity while all touches are confirmed. */
   private unconfirmedSinceMs = Number.POSITIVE_INFINITY;
   private touches = 0;
-  private heldPings = 0;
   private cancelClose: Cancel | null = null;
 
   constructor(session: HostedSession, host: SessionHost, replies: SessionReplies) {
@@ -38,11 +37,6 @@ export class ExpiryGuard implements TouchListener {
     const nowMs = this.host.nowMs();
     const isLate = nowMs - this.unconfirmedSinceMs > timeoutMs * TIMING.lateConfirmation;
     return isLate && nowMs - this.renewedAtMs > timeoutMs * TIMING.lastReply;
-  }
-
-  /** Answers a ping once the doubt has ended. */
-  holdPing(): void {
-    this.heldPings += 1;
   }
 
   /** The client counts its timeout from the end of a slow handshake, the leader from its start. */
@@ -76,8 +70,7 @@ export class ExpiryGuard implements TouchListener {
     this.renewedAtMs = sentAtMs;
     this.unconfirmedSinceMs = Number.POSITIVE_INFINITY;
     if (touches < this.touches) this.awaitConfirmation(sentAtMs);
-    if (this.heldPings === 0 || this.isInDoubt || this.session.isDisconnected) return;
-    for (; this.heldPings > 0; this.heldPings -= 1) this.replies.sendEarlyPing();
+    if (this.isInDoubt || this.session.isDisconnected || !this.replies.releasePings()) return;
     // kazoo counts the time to its next ping from the reply.
     this.host.touch(this.session);
   }

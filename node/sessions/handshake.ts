@@ -156,6 +156,7 @@ export class Handshake {
     // A local session cannot move to another server.
     const wantsReplay = request?.wantsReplay === true && this.host.localSessions?.has(id) !== true;
     client.session.wantsReplay = wantsReplay;
+    client.session.acceptsUnaskedReplies = request?.wantsReplay === true || connection.isInProcess;
     connection.send(
       encodeConnectResponse({
         timeoutMs: client.timeoutMs,

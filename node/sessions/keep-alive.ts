@@ -1,9 +1,8 @@
 /**
  * Keeps a session and its connection alive while this server delays the client's requests. Clients
  * leave a server that is silent for two thirds of the session timeout, which gains them nothing if
- * all disks are stalled. They match a ping reply by its reserved xid, so it may overtake other
- * replies, and needs no request: the C client does not ping while a request is outstanding, nor
- * does any client that keeps sending requests.
+ * all disks are stalled. A ping reply may therefore overtake other replies. Only a client that has
+ * opted in gets one without a ping: others may pair replies with requests by their order.
  *
  * A dead client is kept alive too, but only until its own requests have had their turn. A learner
  * that cannot renew the session stays silent, so that the client moves (expiry-guard.ts).
@@ -18,7 +17,11 @@ import type { SessionReplies } from './session-replies.ts';
 const TIMING = SESSION_TIMING.server;
 
 export interface KeepAliveOptions {
-  readonly session: HostedSession & { lastRequestAtMs: number; readonly renewsItself: boolean };
+  readonly session: HostedSession & {
+    lastRequestAtMs: number;
+    readonly renewsItself: boolean;
+    readonly acceptsUnaskedReplies: boolean;
+  };
   readonly host: SessionHost;
   readonly pending: SessionQueue;
   readonly replies: SessionReplies;
@@ -76,7 +79,7 @@ export class KeepAlive {
       item.isAnswered = true;
       replies.sendEarlyPing();
     }
-    if (replies.lastAtMs > lastCheckMs) return;
+    if (!session.acceptsUnaskedReplies || replies.lastAtMs > lastCheckMs) return;
     const isSilent = host.nowMs() - replies.lastAtMs >= session.timeoutMs * TIMING.unaskedReply;
     if (isSilent || this.isUnheard) replies.sendEarlyPing();
   }

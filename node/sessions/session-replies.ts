@@ -18,6 +18,7 @@ export const NO_ZXID: Zxid = -1;
 
 export class SessionReplies {
   lastAtMs = 0;
+  private heldPings = 0;
   private readonly connection: ClientConnection;
   private readonly host: SessionHost;
 
@@ -35,6 +36,7 @@ export class SessionReplies {
     content: ReplyContent,
     isUpdate = false,
   ): number | null {
+    this.releasePings();
     const bytes = this.write(content);
     if (bytes === null) {
       this.connection.write((writer) =>
@@ -53,6 +55,21 @@ export class SessionReplies {
   sendEarlyPing(): void {
     this.connection.write((writer) => writeHeaderReply(writer, Xid.ping, NO_ZXID, ErrorCode.ok));
     this.lastAtMs = this.host.nowMs();
+  }
+
+  /** Withholds a ping reply until `releasePings`: see expiry-guard.ts. */
+  holdPing(): void {
+    this.heldPings += 1;
+  }
+
+  /**
+   * Sends the withheld ping replies; false if there are none. It must precede any later reply, which
+   * a client that pairs by order would take for the ping's.
+   */
+  releasePings(): boolean {
+    if (this.heldPings === 0) return false;
+    for (; this.heldPings > 0; this.heldPings -= 1) this.sendEarlyPing();
+    return true;
   }
 
   private write(content: ReplyContent): number | null {

@@ -121,7 +121,7 @@ export class TestClient {
     return !this.socket.destroyed;
   }
 
-  sendConnectRequest(readOnly = false, previous?: Credentials): void {
+  sendConnectRequest(readOnly = false, previous?: Credentials, wantsReplay = false): void {
     const request = encodeConnectRequest({
       protocolVersion: 0,
       lastZxidSeen: 0,
@@ -130,6 +130,7 @@ export class TestClient {
       password: previous?.password ?? new Uint8Array(PASSWORD_BYTES),
       readOnly,
       hasReadOnly: true,
+      wantsReplay,
     });
     this.socket.emit('data', Buffer.from(request));
     this.bench.clock.time.runFor(0);
@@ -148,6 +149,10 @@ export class TestClient {
     const writer = new JuteWriter();
     encodeRequestFrame(writer, xid, request);
     this.socket.emit('data', Buffer.from(writer.take()));
+  }
+
+  sendBytes(frame: Uint8Array): void {
+    this.socket.emit('data', Buffer.from(new JuteWriter().buffer(frame).take()));
   }
 
   /** The replies since the last call, each as `XID@COUNTER`, where COUNTER is that of its zxid. */
@@ -196,11 +201,11 @@ export class ClientServiceHarness {
     touch: (session) => this.touchedAtMs.set(`${session}`, this.clock.nowMs()),
   };
 
-  constructor(lines: readonly string[] = [], clusterKey?: ClusterKey) {
+  constructor(lines: readonly string[] = [], clusterKey?: ClusterKey, sid = 1) {
     const text = ['dataDir=/data', 'clientPort=2181', ...SERVERS, ...lines].join('\n');
     const { config } = loadConfig(text, {
       file: 'zoo.cfg',
-      readText: (file) => ({ '/data/myid': '1', '/key': String(clusterKey) })[file],
+      readText: (file) => ({ '/data/myid': `${sid}`, '/key': String(clusterKey) })[file],
       hostNames: [],
     });
     this.clients = new ClientService({
@@ -237,10 +242,10 @@ export class ClientServiceHarness {
     return client;
   }
 
-  /** An idle client with a session. */
-  client(): TestClient {
+  /** An idle client with a session. With `wantsReplay`, it opts in as the library does. */
+  client(wantsReplay = false): TestClient {
     const client = this.connect();
-    client.sendConnectRequest();
+    client.sendConnectRequest(false, undefined, wantsReplay);
     this.commitSession();
     client.readConnectResponse();
     this.clock.time.runFor(0);

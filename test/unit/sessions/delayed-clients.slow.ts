@@ -22,7 +22,7 @@ const xidsOf = (client: TestClient) => client.replies().map((it) => Number.parse
 function herdOf(count: number) {
   const bench = new ClientServiceHarness();
   bench.apply(NO_SESSION, 0, { ...SET, data: Buffer.alloc(1_000_000), version: 1 });
-  const herd = Array.from({ length: count }, () => bench.client());
+  const herd = Array.from({ length: count }, () => bench.client(true));
   for (const { socket } of herd) socket.isSlow = true;
   /** Each reader accepts one write a second. Returns the readers' indexes, in order of replies. */
   const read = (readers: readonly TestClient[], seconds: number): number[] => {
@@ -129,9 +129,43 @@ test('a ping behind a stalled write is answered early, and only once', () => {
   assert.deepEqual(xidsOf(client), [1]);
 });
 
-test('a client that waits without pinging is kept alive until its write completes', () => {
+test('a stock client gets no ping reply that it has not asked for, and keeps its session', () => {
+  for (const limit of [1000, 2]) {
+    const bench = new ClientServiceHarness([`globalOutstandingLimit=${limit}`]);
+    const client = bench.client();
+    for (let xid = 1; xid <= 8; xid += 1) {
+      client.send(xid, SET);
+      bench.touchedAtMs.clear();
+      bench.clock.time.runFor(TIMEOUT_MS / 2);
+      assert.deepEqual([xidsOf(client), bench.touchedAtMs.size], [[], 1]);
+    }
+  }
+});
+
+test('a ping is answered once while the request before it cannot start', () => {
+  const bench = new ClientServiceHarness(['request_throttle_max_requests=1']);
+  bench.client().send(1, SET);
+  const client = bench.client();
+  client.send(1, SET);
+  for (let i = 0; i < 3; i += 1) {
+    client.send(Xid.ping, PING);
+    bench.clock.time.runFor(TIMEOUT_MS / 4);
+    assert.deepEqual(xidsOf(client), [Xid.ping]);
+  }
+});
+
+test('a client that has sent a renewal gets ping replies without pinging', () => {
   const bench = new ClientServiceHarness();
   const client = bench.client();
+  client.send(Xid.renewal, RENEWAL);
+  client.send(1, SET);
+  bench.clock.time.runFor(TIMEOUT_MS / 4);
+  assert.deepEqual(xidsOf(client), [Xid.ping]);
+});
+
+test('an opted-in client that does not ping is kept alive until its write completes', () => {
+  const bench = new ClientServiceHarness();
+  const client = bench.client(true);
   client.send(1, SET);
   for (const expected of [
     [Xid.ping, 1],
@@ -145,9 +179,9 @@ test('a client that waits without pinging is kept alive until its write complete
   }
 });
 
-test('a client that writes instead of pinging is kept alive, also once reading has paused', () => {
+test('so is one that writes instead of pinging, also once reading has paused', () => {
   const bench = new ClientServiceHarness(['globalOutstandingLimit=10']);
-  const client = bench.client();
+  const client = bench.client(true);
   for (let xid = 1; xid <= 20; xid += 1) {
     bench.touchedAtMs.clear();
     client.send(xid, SET);

@@ -1,8 +1,10 @@
 /** A learner's clients, while their touches do not reach the leader. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
+import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { LearnerService } from '../../../node/proposals/learner-service.ts';
 import { ClientServiceHarness, TIMEOUT_MS } from '../../helpers/clients/client-bench.ts';
@@ -51,6 +53,19 @@ test('so are the pings behind a stalled write', () => {
   assert.equal(replies.indexOf(0), 5);
 });
 
+test('no reply overtakes a ping reply that is held back', () => {
+  for (const opCode of [OpCode.exists, 99]) {
+    const { client, ping } = startLearner();
+    assert.deepEqual([true, false, false].map(ping), [1, 1, 0]);
+    client.sendBytes(new JuteWriter().int(1).int(opCode).string('/a').boolean(false).take());
+    assert.deepEqual(
+      client.replies().map((it) => Number.parseInt(it, 10)),
+      [Xid.ping, 1],
+    );
+    assert.equal(ping(true), opCode === OpCode.exists ? 1 : 0);
+  }
+});
+
 test('a client that keeps reading is disconnected before its session can expire', () => {
   const { client, run } = startLearner();
   for (const isUp of [true, true, false]) {
@@ -62,7 +77,7 @@ test('a client that keeps reading is disconnected before its session can expire'
   }
 });
 
-test('a learner that becomes the leader needs no confirmation', () => {
+test('a learner that becomes the only voter needs no confirmation', () => {
   const { bench, client, ping } = startLearner();
   ping(false);
   bench.loseLeader();
