@@ -546,7 +546,7 @@ function resend(session: ClientSession, host: SessionHost): number {
       // A local session whose upgrade was lost must be upgraded again.
       host.admitWrite(session, item.opCode, item.body);
       item.isResent = true;
-      upstream.request(session.id, item.xid, item.opCode, item.body, item.ids);
+      upstream.request(session.id, item.cxid, item.opCode, item.body, item.ids);
     } else if (item.kind === 'sync') {
       host.awaitSync(session, item.body.length);
       upstream.sync(session.id, item.xid, item.body, item.ids);

@@ -5,8 +5,10 @@
  * It must never reply out of order, except to pings (keep-alive.ts) and renewals (renewals.ts). A
  * malformed request closes this connection and never stops the server.
  */
+
 import { int32At } from '../core/int32.ts';
 import { invariant } from '../core/invariant.ts';
+import { resumedCxid } from '../core/request/cxid.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type {
@@ -59,6 +61,8 @@ export class ClientSession implements HostedSession {
   wantsReplay = false;
   /** The client has shown that it is ours, and so pairs replies by their xid. */
   acceptsUnaskedReplies = false;
+  /** This server's id, if the client's xids may repeat those of an earlier connection. */
+  resumedAtSid: number | null = null;
   private hasWritten = false;
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;
@@ -230,18 +234,19 @@ export class ClientSession implements HostedSession {
       return;
     }
     const result = host.admitWrite(this, opCode, body);
-    host.audit?.onWrite(this, xid, opCode, body, result);
+    const cxid = this.resumedAtSid === null ? xid : resumedCxid(this.resumedAtSid, xid);
+    host.audit?.onWrite(this, cxid, opCode, body, result);
     if (result !== null) {
       this.enqueue({ kind: 'unsent', xid, opCode, result, startMs });
       return;
     }
     this.reads.finish();
-    if (this.isDisconnected) host.admission.orphanStarted(this.sessionId, xid, body.length);
+    if (this.isDisconnected) host.admission.orphanStarted(this.sessionId, cxid, body.length);
     else {
       host.admission.writeStarted(body.length);
-      this.enqueue({ kind: 'write', xid, opCode, body, ids: this.ids, startMs });
+      this.enqueue({ kind: 'write', xid, cxid, opCode, body, ids: this.ids, startMs });
     }
-    host.upstream?.request(this.sessionId, xid, opCode, body, this.ids);
+    host.upstream?.request(this.sessionId, cxid, opCode, body, this.ids);
   }
 
   /** Replies with an error, after the replies to earlier requests. */
@@ -280,7 +285,7 @@ export class ClientSession implements HostedSession {
   complete(cxid: number, zxid: Zxid, result: TxnResult): void {
     const { head } = this.pending;
     // Ignore a write that the session sent through another server before it moved here.
-    if (head === undefined || head.kind !== 'write' || head.xid !== cxid) return;
+    if (head === undefined || head.kind !== 'write' || head.cxid !== cxid) return;
     this.pending.recordCommit();
     this.pending.shift();
     this.host.admission.writeDone(head.body.length);
@@ -298,8 +303,8 @@ export class ClientSession implements HostedSession {
       head.startMs,
       (writer) =>
         replay === null
-          ? writeTxnReply(writer, cxid, zxid, result)
-          : writeReplay(writer, cxid, zxid, replay),
+          ? writeTxnReply(writer, head.xid, zxid, result)
+          : writeReplay(writer, head.xid, zxid, replay),
       true,
     );
     this.pending.recordWrite(this.replies.lastAtMs - head.startMs);

@@ -157,6 +157,9 @@ export class Handshake {
     const wantsReplay = request?.wantsReplay === true && this.host.localSessions?.has(id) !== true;
     client.session.wantsReplay = wantsReplay;
     client.session.acceptsUnaskedReplies = request?.wantsReplay === true || connection.isInProcess;
+    // A client that asks for replays never reuses an xid, and looks up its results by them.
+    if (request?.session.isNone === false && !wantsReplay)
+      client.session.resumedAtSid = this.options.sid;
     connection.send(
       encodeConnectResponse({
         timeoutMs: client.timeoutMs,

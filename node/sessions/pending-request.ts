@@ -6,6 +6,8 @@ export type Pending =
   | {
       readonly kind: 'write';
       readonly xid: number;
+      /** Its number in the transaction: see core/request/cxid.ts. */
+      readonly cxid: number;
       readonly opCode: number;
       /** Kept, with the client's auth `ids`, in case the write must be resent to a new leader. */
       readonly body: Buffer;

@@ -48,7 +48,7 @@ export class SessionQueue {
 
   awaits(cxid: number): boolean {
     const { head } = this.pending;
-    return head?.kind === 'write' && head.xid === cxid;
+    return head?.kind === 'write' && head.cxid === cxid;
   }
 
   /** True while a write or a sync is in the queue. */
@@ -64,7 +64,7 @@ export class SessionQueue {
   /** Writes submitted to the leader that have no reply yet, oldest first. */
   *writes(): IterableIterator<WriteInFlight> {
     for (const item of this.pending.items()) {
-      if (item.kind === 'write') yield { cxid: item.xid, bytes: item.body.length };
+      if (item.kind === 'write') yield { cxid: item.cxid, bytes: item.body.length };
     }
   }
 

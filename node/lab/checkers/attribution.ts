@@ -3,6 +3,7 @@
  * restarts its xids on each connection, it uses the zxid in the response, or the request contents
  * if there was no response.
  */
+import { xidBitsOf } from '../../core/request/cxid.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { MultiOp, Request } from '../../core/request/requests.ts';
 import type { SessionId } from '../../core/session-id.ts';
@@ -112,7 +113,7 @@ export function isWrite({ request }: Pick<Operation, 'request'>): boolean {
 }
 
 function keyOf({ hi, lo }: SessionId, cxid: number): string {
-  return `${hi},${lo},${cxid}`;
+  return `${hi},${lo},${xidBitsOf(cxid)}`;
 }
 
 function outcomeZxid(outcome: Operation['outcome']): Zxid {

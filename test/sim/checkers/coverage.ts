@@ -2,7 +2,9 @@
  * Coverage counters. They check nothing themselves, but show that a passing campaign exercised the
  * interesting cases. A counter that stays at 0 is a gap in coverage.
  */
+
 import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
+import { xidBitsOf } from '../../../node/core/request/cxid.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, type Zxid } from '../../../node/core/zxid.ts';
@@ -317,7 +319,7 @@ export class Coverage implements Checker {
     const committedKeys = new Set<string>();
     for (const entry of this.agreement.committed) {
       const { header, txn } = decodeCached(entry);
-      committedKeys.add(`${header.session} ${header.cxid}`);
+      committedKeys.add(`${header.session} ${xidBitsOf(header.cxid)}`);
       if (txn.type === OpCode.error && txn.err === -111 && header.session.isNone) {
         this.count('deletion by the leader refused');
       }

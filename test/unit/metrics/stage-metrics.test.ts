@@ -206,7 +206,7 @@ describe('a batch of commits', () => {
 describe('the queue of a session', () => {
   const tree = new DataTree();
   const write: Pending = {
-    ...{ kind: 'write', xid: 1, opCode: OpCode.create, body: Buffer.alloc(1), ids: [] },
+    ...{ kind: 'write', xid: 1, cxid: 1, opCode: OpCode.create, body: Buffer.alloc(1), ids: [] },
     startMs: 0,
   };
   const read: Pending = { kind: 'ping', xid: 2, startMs: 0 };

@@ -24,6 +24,23 @@ test('a write through another server closes the connection, unless it came too l
   assert.ok(!client.isOpen);
 });
 
+test("another connection's write is not taken for one with the same xid", () => {
+  const [first, second, third] = [1, 2, 3].map(
+    (sid) => new ClientServiceHarness([], undefined, sid),
+  );
+  assert.ok(first && second && third);
+  const original = first.client();
+  const clients = [original, second.resume(original), third.resume(original)];
+  for (const client of clients) client.send(1, SET);
+  const cxids = [first, second, third].map((it) => Number.parseInt(it.forwarded.at(-1) ?? '', 10));
+  assert.equal(new Set(cxids).size, 3);
+  for (const harness of [first, second, third]) harness.commitSetData(original, cxids[1] ?? 0, 1);
+  assert.deepEqual(
+    clients.map((it) => it.isOpen && it.replies()),
+    [false, ['1@2'], false],
+  );
+});
+
 test("a closed connection's queued writes outlast neither the leader nor a new handshake", () => {
   for (const isResumed of [false, true]) {
     const lines = ['request_throttle_drop_stale=false', 'request_throttle_max_requests=1'];
