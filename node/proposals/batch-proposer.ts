@@ -24,7 +24,7 @@ export interface LearnerLinks {
 }
 
 export interface BatchProposerOptions {
-  readonly zab: Pick<ZabPeer, 'nextZxid' | 'history'>;
+  readonly zab: Pick<ZabPeer, 'nextZxid' | 'history' | 'isOnlyVoter'>;
   readonly step: (input: Input) => void;
   readonly timers: Pick<Timers, 'afterIteration'>;
   readonly store: Pick<Store, 'flush'> & { readonly journal: { readonly queuedBytes: number } };
@@ -54,6 +54,10 @@ export class BatchProposer implements Proposer {
     return Math.max(this.lastProposed, this.options.zab.history.last);
   }
 
+  get isOnlyVoter(): boolean {
+    return this.options.zab.isOnlyVoter;
+  }
+
   journalBacklogBytes(): number {
     return this.options.store.journal.queuedBytes;
   }
@@ -74,8 +78,8 @@ export class BatchProposer implements Proposer {
     this.options.step({ type: 'sync', token });
   }
 
-  confirm(token: number): void {
-    this.options.step({ type: 'confirm', token });
+  confirm(token: number, isLazy: boolean): void {
+    this.options.step({ type: 'confirm', token, isLazy });
   }
 
   send(link: number, message: ZabMessage): void {

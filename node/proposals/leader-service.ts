@@ -24,7 +24,7 @@ import { JuteReader } from '../jute/reader.ts';
 import { decodeRequest } from '../jute/requests.ts';
 import { asBuffer } from '../jute/txns.ts';
 import { SizeStats } from '../metrics/summary.ts';
-import type { Downstream, Upstream } from '../sessions/upstream.ts';
+import type { Downstream, TouchListener, Upstream } from '../sessions/upstream.ts';
 import { createContainerWarner } from './container-warnings.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
 import { LeaderSessions, type LeaderSessionsOptions } from './leader-sessions.ts';
@@ -38,14 +38,15 @@ import { TxnBuilder } from './txn-builder.ts';
 /** The operations that the service needs from the Zab peer. */
 export interface Proposer {
   readonly lastZxid: Zxid;
+  readonly isOnlyVoter: boolean;
   /** Bytes that this server's journal has not begun to write. */
   journalBacklogBytes(): number;
   /** Null when the epoch has no zxid left. */
   nextZxid(): Zxid | null;
   propose(zxid: Zxid, txn: Uint8Array): void;
   sync(token: number): void;
-  /** Like `sync`, but does not wait for earlier proposals. */
-  confirm(token: number): void;
+  /** Like `sync`, but does not wait for earlier proposals. With `isLazy`, heartbeats confirm it. */
+  confirm(token: number, isLazy: boolean): void;
   send(link: number, message: ZabMessage): void;
   /** Closes a learner's link. */
   disconnect(link: number, reason: string): void;
@@ -92,6 +93,8 @@ export class LeaderService implements Upstream {
   /** What to do when a quorum has confirmed the sync with this token. */
   private readonly syncs = new Map<number, () => void>();
   private lastSyncToken = 0;
+  /** Local clients whose touches need the next confirmation. Null while none is under way. */
+  private touchListeners: Set<TouchListener> | null = null;
   /** Numbers the writes as they arrive, because a handshake overtakes those that are queued. */
   private lastRequestNumber = 0;
   private cancelScan: Cancel | null = null;
@@ -213,6 +216,24 @@ export class LeaderService implements Upstream {
     this.sessions.touch(session, timeoutMs);
   }
 
+  confirmTouch(listener: TouchListener): boolean {
+    if (this.options.proposer.isOnlyVoter) return false;
+    if (this.touchListeners === null) this.confirmTouches([listener]);
+    else this.touchListeners.add(listener);
+    return true;
+  }
+
+  private confirmTouches(listeners: readonly TouchListener[]): void {
+    const callbacks = listeners.map((it) => it.onTouchSent());
+    const next = new Set<TouchListener>();
+    this.touchListeners = next;
+    this.awaitQuorum(null, true, () => {
+      for (const confirm of callbacks) confirm();
+      this.touchListeners = null;
+      if (next.size > 0) this.confirmTouches([...next]);
+    });
+  }
+
   // Learners
 
   fromLearner(link: number, sid: number, message: ZabMessage): void {
@@ -228,10 +249,13 @@ export class LeaderService implements Upstream {
         });
         return;
       }
-      case 'renew':
-        return this.renewFor(message.session, (isValid) => {
+      case 'renew': {
+        const respond = (isValid: boolean): void =>
           this.options.proposer.send(link, { ...message, type: 'renewed', isValid });
-        });
+        // The refusal confirms the learner's last report of touches: see learner-service.ts.
+        if (message.session.isNone) return this.awaitQuorum(link, true, () => respond(false));
+        return this.renewFor(message.session, respond);
+      }
       case 'request':
         for (const request of message.batch ?? [message]) {
           // After one request has been dropped, no later one may take effect.
@@ -370,8 +394,9 @@ export class LeaderService implements Upstream {
   }
 
   /**
-   * Revalidates a session that a client is resuming on server `sid`. A rejected client assumes that
-   * the session and its ephemerals are gone, so a rejection waits until that is certain:
+   * Revalidates a session that a client is resuming on server `sid`. An accepted client trusts its
+   * locks again, so that needs a quorum. A rejected client assumes that the session and its
+   * ephemerals are gone, so a rejection waits until that is certain:
    *
    * - If the session is closing, it waits for the commit, because the next leader could discard an
    *   uncommitted closeSession.
@@ -384,20 +409,39 @@ export class LeaderService implements Upstream {
     sid: number,
     respond: (isValid: boolean) => void,
   ): void {
-    if (this.sessions.resume(session, timeoutMs, sid, this.lastRequestNumber)) respond(true);
+    if (this.sessions.resume(session, timeoutMs, sid, this.lastRequestNumber))
+      this.awaitQuorum(origin, false, () => respond(true));
     else if (this.sessions.has(session)) this.sessions.afterClose(session, () => respond(false));
     else this.enqueueSync(origin, REVALIDATE_BYTES, session, () => respond(false));
   }
 
-  /** Grants a full timeout, and responds once a quorum has confirmed that no later leader had begun. */
   private renewFor(session: SessionId, respond: (isValid: boolean) => void): void {
-    // The session's server repeats the renewal with the next leader.
     if (this.isStopped) return;
     const isFull = this.syncs.size >= LIMITS.pendingSyncsMax;
-    if (isFull || !this.sessions.renew(session)) return respond(false);
+    if (isFull || !this.sessions.renew(session)) respond(false);
+    else this.awaitQuorum(null, false, () => respond(true));
+  }
+
+  /**
+   * Calls back once a quorum has confirmed that no later leader had begun by now. Until then, a
+   * timeout that this leader has granted promises nothing.
+   */
+  private awaitQuorum(origin: RequestOrigin, isLazy: boolean, respond: () => void): void {
+    // A successor may have begun. The session's server asks again when it has a leader.
+    if (this.isStopped || !this.admitSync(origin)) return;
+    this.options.proposer.confirm(this.addSync(respond), isLazy);
+  }
+
+  private admitSync(origin: RequestOrigin): boolean {
+    if (origin === null || this.syncs.size < LIMITS.pendingSyncsMax) return true;
+    this.disconnect(origin, `${this.syncs.size} syncs are waiting for a quorum`);
+    return false;
+  }
+
+  private addSync(respond: () => void): number {
     this.lastSyncToken += 1;
-    this.syncs.set(this.lastSyncToken, () => respond(true));
-    this.options.proposer.confirm(this.lastSyncToken);
+    this.syncs.set(this.lastSyncToken, respond);
+    return this.lastSyncToken;
   }
 
   /**
@@ -411,16 +455,11 @@ export class LeaderService implements Upstream {
     session: SessionId,
     respond: () => void,
   ): void {
-    const { proposer } = this.options;
-    if (origin !== null && this.syncs.size >= LIMITS.pendingSyncsMax) {
-      return this.disconnect(origin, `${this.syncs.size} syncs are waiting for a quorum`);
-    }
+    if (!this.admitSync(origin)) return;
     this.sessions.touch(session);
     this.enqueue(origin, bytes, () => {
       this.closeIfExpired(session);
-      this.lastSyncToken += 1;
-      this.syncs.set(this.lastSyncToken, respond);
-      proposer.sync(this.lastSyncToken);
+      this.options.proposer.sync(this.addSync(respond));
     });
   }
 

@@ -3,7 +3,8 @@
  * have been active since the leader's last ping.
  *
  * The leader does not acknowledge touches. Each report is therefore followed by a request about no
- * session, which every leader refuses. The link is ordered, so the refusal confirms the report.
+ * session, which every leader refuses. The link is ordered, so the refusal confirms the report. A
+ * Picket leader refuses only once a quorum has confirmed that it still leads.
  */
 import { PendingQueue } from '../core/pending-queue.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -57,8 +58,9 @@ export class LearnerService implements Upstream {
     this.touched.set(session, timeoutMs);
   }
 
-  confirmTouch(listener: TouchListener): void {
+  confirmTouch(listener: TouchListener): boolean {
     this.listeners.add(listener);
+    return true;
   }
 
   fromLeader(message: ZabMessage): void {

@@ -1,8 +1,8 @@
 /**
  * Makes a client lose its connection before its session can expire. Most clients trust their locks
- * while their server responds, but only a touch that reaches the leader renews a session. While the
- * leader does not confirm the touches, ping replies are therefore held back. In the end the
- * connection is closed, because replies to reads and watch events reassure a client too.
+ * while their server responds, but a touch renews a session only if it reaches the leader, and no
+ * later leader has begun. While no quorum confirms that, ping replies are therefore held back. In
+ * the end the connection is closed, because replies to reads and watch events reassure a client too.
  */
 
 import type { Cancel } from '../core/clock.ts';
@@ -53,9 +53,9 @@ export class ExpiryGuard implements TouchListener {
 
   /** `upstream` has received the touch; null for a local session. */
   onTouch(upstream: Upstream | null): void {
-    if (upstream?.confirmTouch === undefined) return this.confirm(this.host.nowMs(), this.touches);
-    upstream.confirmTouch(this);
     this.touches += 1;
+    if (upstream?.confirmTouch?.(this) !== true)
+      return this.confirm(this.host.nowMs(), this.touches);
     if (this.cancelClose === null) this.awaitConfirmation(this.host.nowMs());
   }
 

@@ -20,12 +20,12 @@ export interface Upstream {
   /** Completed by `renewed`. False if the leader does not support it. See renewals.ts. */
   renew?(session: SessionId, id: number): boolean;
   touch(session: SessionId, timeoutMs: number): void;
-  /** Follows the last touch to the leader. Absent where a touch takes effect immediately. */
-  confirmTouch?(listener: TouchListener): void;
+  /** Follows the last touch until a quorum has confirmed it. False if it needs no confirmation. */
+  confirmTouch?(listener: TouchListener): boolean;
 }
 
 export interface TouchListener {
-  /** Returns the function to call once the leader has received the touch. */
+  /** Returns the function to call once the touch is confirmed. */
   onTouchSent(): () => void;
 }
 

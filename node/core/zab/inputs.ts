@@ -63,8 +63,11 @@ export type Input =
     }
   /** Leader only: requests a `syncDone`. See leader/pending-syncs.ts. */
   | { readonly type: 'sync'; readonly token: number }
-  /** Like `sync`, but waits only for a quorum's confirmation, and not for earlier proposals. */
-  | { readonly type: 'confirm'; readonly token: number }
+  /**
+   * Like `sync`, but waits only for a quorum's confirmation, and not for earlier proposals. With
+   * `isLazy`, it waits for the next heartbeats instead of starting a round of pings.
+   */
+  | { readonly type: 'confirm'; readonly token: number; readonly isLazy?: boolean }
   /** Learner only: a message for the leader (request, revalidate). */
   | { readonly type: 'toLeader'; readonly message: ZabMessage }
   /** Leader or learner: give up the role and start an election. */

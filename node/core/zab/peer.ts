@@ -131,6 +131,10 @@ export class ZabPeer {
     return this.ctx.config.isObserver;
   }
 
+  get isOnlyVoter(): boolean {
+    return isOnlyVoter(this.ctx);
+  }
+
   get history(): History {
     return this.ctx.history;
   }
@@ -356,7 +360,7 @@ export class ZabPeer {
       case 'sync':
         return this.leader?.sync(input.token);
       case 'confirm':
-        return this.leader?.confirm(input.token);
+        return this.leader?.confirm(input.token, input.isLazy ?? false);
       case 'toLeader':
         return this.learner?.toLeader(input.message);
       case 'resign':

@@ -42,6 +42,7 @@ export class LeaderHarness {
   journalBacklogBytes = 0;
   heartbeatRiseMs = 0;
   private readonly hasLocalSessions: boolean;
+  private readonly confirmations: number[] = [];
   private zxid = 0x100000000;
   private service: LeaderService | null = null;
 
@@ -100,7 +101,8 @@ export class LeaderHarness {
           service.applied(header, txn);
         },
         sync: () => this.syncs.push(this.proposed.length),
-        confirm: () => undefined,
+        isOnlyVoter: false,
+        confirm: (token) => this.confirmations.push(token),
         send: (_link, message) => this.sent.push(message),
         disconnect: (link) => this.disconnected.push(link),
         resign: () => assert.fail(),
@@ -130,10 +132,16 @@ export class LeaderHarness {
     return txn?.type === OpCode.error ? `error ${txn.err}` : `type ${txn?.type}`;
   }
 
+  /** A quorum answers a round of pings. */
+  confirm(): void {
+    for (const token of this.confirmations.splice(0)) this.service?.syncDone(token);
+  }
+
   /** Whether a session can be resumed on learner `sid`; undefined if the response is deferred. */
   revalidate(sid: number, session: SessionId, timeoutMs: number): boolean | undefined {
     const index = this.sent.length;
     this.service?.fromLearner(sid, sid, { type: 'revalidate', session, timeoutMs });
+    this.confirm();
     const response = this.sent[index];
     return response?.type === 'revalidated' ? response.isValid : undefined;
   }

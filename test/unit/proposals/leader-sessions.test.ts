@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
-import { SessionId } from '../../../node/core/session-id.ts';
+import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { createRequest, LeaderHarness } from '../../helpers/tree/leader-bench.ts';
 
 const SHORT = new SessionId(0x02000000, 1);
@@ -180,6 +180,41 @@ test('a renewal grants a full timeout, and is answered once a quorum has confirm
   assert.deepEqual(harness.sent, [{ type: 'renewed', session: SHORT, id: 7, isValid: true }]);
   harness.clock.time.runFor(10_000);
   assert.deepEqual(harness.closedSessions(), [`${SHORT} at 2900`]);
+});
+
+test('a session is resumed only once a quorum has confirmed the leader', () => {
+  const harness = new LeaderHarness();
+  harness.restoreSession(LONG, 5000);
+  const service = harness.lead();
+  service.fromLearner(2, 2, { type: 'revalidate', session: LONG, timeoutMs: 5000 });
+  assert.deepEqual(harness.sent, []);
+  harness.confirm();
+  assert.deepEqual(harness.sent, [{ ...rejectionOf(LONG), isValid: true }]);
+});
+
+test("a learner's touches are confirmed only by a quorum, and not once the leader has stopped", () => {
+  const harness = new LeaderHarness();
+  const service = harness.lead();
+  const report = { type: 'renew', session: NO_SESSION, id: 0 } as const;
+  service.fromLearner(2, 2, report);
+  assert.deepEqual(harness.sent, []);
+  service.stop();
+  service.fromLearner(2, 2, report);
+  harness.confirm();
+  assert.deepEqual(harness.sent, [{ ...report, type: 'renewed', isValid: false }]);
+});
+
+test("the leader's own touches are confirmed only by a later round of pings", () => {
+  const harness = new LeaderHarness();
+  const service = harness.lead();
+  const confirmed: string[] = [];
+  for (const name of ['first', 'second', 'third'])
+    service.confirmTouch({ onTouchSent: () => () => confirmed.push(name) });
+  assert.deepEqual(confirmed, []);
+  harness.confirm();
+  assert.deepEqual(confirmed, ['first']);
+  harness.confirm();
+  assert.deepEqual(confirmed, ['first', 'second', 'third']);
 });
 
 test('a session is not renewed if it is unknown, or if its expiry waits for the disks', () => {

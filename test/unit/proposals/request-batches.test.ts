@@ -18,7 +18,7 @@ test('a write after a sync gets a new zxid before the core has seen the earlier 
   const history = new History({ ...epochs, committed: 0, confirmed: 0, base: 0, entries: [] });
   const ignore = (): void => undefined;
   const proposer = new BatchProposer({
-    zab: { history, nextZxid: () => 1 },
+    zab: { history, isOnlyVoter: false, nextZxid: () => 1 },
     step: ignore,
     timers: { afterIteration: ignore },
     store: { journal: { queuedBytes: 0 }, flush: ignore },

@@ -8,6 +8,9 @@ import type { ZabContext } from '../context.ts';
 import type { Notification } from '../election/vote.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
+/** A session lasts at least two ticks, and a confirmation is late after a tenth of it. */
+const SOON_TICKS = 1 / 10;
+
 export class LeaderHeartbeat {
   private readonly ctx: ZabContext;
   private nextMs: number;
@@ -59,6 +62,17 @@ export class LeaderHeartbeat {
   learnerConnected(handler: LearnerHandler): void {
     this.looking.delete(handler.sid);
     this.nextMs = Math.min(this.nextMs, this.ctx.nowMs + this.intervalMs(handler));
+  }
+
+  /** Brings the next pings forward for voters without heartbeats, whose interval is half a tick. */
+  pingVotersSoon(handlers: Iterable<LearnerHandler>): void {
+    const { nowMs, config } = this.ctx;
+    const dueMs = nowMs + Math.max(config.heartbeatMs, config.tickTimeMs * SOON_TICKS);
+    for (const handler of handlers) {
+      if (!handler.isCounted || handler.nextPingMs <= dueMs) continue;
+      handler.nextPingMs = dueMs;
+      this.nextMs = Math.min(this.nextMs, dueMs);
+    }
   }
 
   /** Records a peer that is LOOKING while this leader is not serving yet. */

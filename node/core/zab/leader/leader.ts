@@ -261,9 +261,10 @@ export class Leader {
     this.syncs.release();
   }
 
-  confirm(token: number): void {
+  confirm(token: number, isLazy: boolean): void {
     if (!this.isServing) return;
-    this.syncs.addConfirmation(token);
+    this.syncs.addConfirmation(token, isLazy);
+    if (isLazy) this.heartbeat.pingVotersSoon(this.handlers.values());
     this.syncs.release();
   }
 

@@ -27,11 +27,15 @@ interface PendingSync {
   readonly round: Zxid;
 }
 
+type Confirmation = Omit<PendingSync, 'zxid'>;
+
 export class PendingSyncs {
   private readonly ctx: ZabContext;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
   private readonly waiting = new PendingQueue<PendingSync>();
-  private readonly confirmations = new PendingQueue<Omit<PendingSync, 'zxid'>>();
+  private readonly confirmations = new PendingQueue<Confirmation>();
+  /** These cause no ping. Each answer reports new touches, so the rounds would never stop. */
+  private readonly lazyConfirmations = new PendingQueue<Confirmation>();
   /** The round of the last ping to any learner. */
   private sentRound: Zxid = 0;
   /** The round of the newest sync, and so of the next ping. */
@@ -63,10 +67,10 @@ export class PendingSyncs {
   }
 
   /** Like `add`, but it neither waits for proposals nor delays them. */
-  addConfirmation(token: number): void {
-    this.wantedRound = this.sentRound + 1;
-    this.confirmations.push({ token, round: this.wantedRound });
-    this.pingVoters();
+  addConfirmation(token: number, isLazy: boolean): void {
+    const queue = isLazy ? this.lazyConfirmations : this.confirmations;
+    queue.push({ token, round: this.nextRound() });
+    if (!isLazy) this.pingVoters();
   }
 
   /** Returns a round that no ping has carried yet, and that the next one will. */
@@ -103,16 +107,21 @@ export class PendingSyncs {
 
   /** Completes the syncs that are committed and confirmed, oldest first. */
   release(): void {
-    const { waiting, confirmations, ctx } = this;
-    for (let it = confirmations.head; it && this.isConfirmed(it.round); it = confirmations.head) {
-      confirmations.shift();
-      ctx.put({ type: 'syncDone', token: it.token });
-    }
+    const { waiting, ctx } = this;
+    this.releaseConfirmed(this.confirmations);
+    this.releaseConfirmed(this.lazyConfirmations);
     for (let sync = waiting.head; sync !== undefined; sync = waiting.head) {
       invariant(ctx.history.committed <= sync.zxid, 'no write overtakes a sync');
       if (sync.zxid > ctx.history.committed || !this.isConfirmed(sync.round)) return;
       waiting.shift();
       ctx.put({ type: 'syncDone', token: sync.token });
+    }
+  }
+
+  private releaseConfirmed(queue: PendingQueue<Confirmation>): void {
+    for (let it = queue.head; it && this.isConfirmed(it.round); it = queue.head) {
+      queue.shift();
+      this.ctx.put({ type: 'syncDone', token: it.token });
     }
   }
 

@@ -35,6 +35,24 @@ it('a sync pings the voters at once, writes nothing, and is done with a quorum o
   assert.deepEqual(answer(driver, 50, '2.1'), ['sync 7 is done']);
 });
 
+it('a lazy confirmation causes no ping, and needs the answer to the next heartbeat', () => {
+  const driver = startLeader();
+  driver.advance(100);
+  assert.deepEqual(driver.step({ type: 'confirm', token: 7, isLazy: true }), []);
+  assert.deepEqual(answer(driver, 20, '2.0'), []);
+  assert.deepEqual(driver.advance(100), ['send 20: PING 2.1', 'send 30: PING 2.1']);
+  assert.deepEqual(answer(driver, 30, '2.1'), ['sync 7 is done']);
+});
+
+it('it waits for a tenth of a tick at most, if the voters have no heartbeats', () => {
+  const driver = startLeader({ config: { heartbeatMs: 0, tickTimeMs: 2000 } });
+  driver.advance(1000);
+  driver.step({ type: 'confirm', token: 7, isLazy: true });
+  assert.equal(driver.peer.deadlineMs - driver.nowMs, 200);
+  assert.deepEqual(driver.advance(200), ['send 20: PING 2.1', 'send 30: PING 2.1']);
+  assert.equal(driver.peer.deadlineMs - driver.nowMs, 1000);
+});
+
 it('the only voter needs no ping', () => {
   assert.deepEqual(sync(startLeader({ participants: 1 }), 7), ['sync 7 is done']);
 });
