@@ -51,7 +51,7 @@ export const SLOW_BUGS: readonly Bug[] = [
     // On a slow link, the learner also fails to renew its sessions, and so closes them.
     extraPatch: {
       file: 'sessions/expiry-guard',
-      from: 'upstream?.confirmTouch === undefined',
+      from: 'upstream?.confirmTouch?.(this) !== true',
       to: 'true',
     },
     ...inEpisode('slowLink', 20),

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { resumedCxid } from '../../../node/core/request/cxid.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../../node/core/request/requests.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
@@ -58,31 +59,31 @@ test('a write in flight during two leader failures is not sent to a third leader
 test('a write sent earlier through another server does not complete a new request', () => {
   for (const isObserver of [false, true]) {
     const harness = new ClientServiceHarness();
-    const previous = harness.client();
+    const previous = harness.resume(harness.client());
     // The write with cxid 1 is proposed but not yet applied here when the client connects. A voter
     // has logged it; an observer has not, but its leader reports the zxid.
     const loggedZxid = harness.replica.tree.lastZxid + 1;
     if (!isObserver) harness.lastLogged = loggedZxid;
     const testClient = harness.resume(previous, isObserver ? loggedZxid : undefined);
     testClient.send(1, SET);
-    harness.commitSetData(testClient, 1, 1);
+    harness.commitSetData(testClient, resumedCxid(1, 1), 1);
     assert.deepEqual(testClient.replies(), []);
-    harness.commitSetData(testClient, 1, 2);
+    harness.commitSetData(testClient, resumedCxid(1, 1), 2);
     assert.deepEqual(testClient.replies(), [`1@${(loggedZxid + 1) % 2 ** 32}`]);
   }
 });
 
 test('a late proposal from the previous connection completes no request', () => {
   const harness = new ClientServiceHarness();
-  const previous = harness.client();
+  const previous = harness.resume(harness.client());
   previous.send(1, SET);
   previous.socket.destroy();
   harness.clock.time.runFor(1);
   const testClient = harness.resume(previous);
   testClient.send(1, SET);
-  harness.commitSetData(testClient, 1, 1);
+  harness.commitSetData(testClient, resumedCxid(1, 1), 1);
   assert.deepEqual(testClient.replies(), []);
-  harness.commitSetData(testClient, 1, 2);
+  harness.commitSetData(testClient, resumedCxid(1, 1), 2);
   assert.equal(testClient.replies().length, 1);
 });
 
@@ -198,14 +199,14 @@ test("a disconnected client's closeSession is still sent", () => {
 
 test('a client that restarts its xids on a new connection gets no mismatched reply', () => {
   const harness = new ClientServiceHarness();
-  const first = harness.client();
+  const first = harness.resume(harness.client());
   first.send(1, SET);
   first.socket.destroy();
   const reconnected = harness.resume(first);
   reconnected.send(1, SET);
-  harness.commitSetData(first, 1, 1);
+  harness.commitSetData(first, resumedCxid(1, 1), 1);
   assert.deepEqual(reconnected.replies(), [], 'that write came from the previous connection');
-  harness.commitSetData(first, 1, 2);
+  harness.commitSetData(first, resumedCxid(1, 1), 2);
   assert.deepEqual(reconnected.replies(), ['1@4']);
   reconnected.send(2, SET);
   reconnected.socket.destroy();
@@ -217,16 +218,16 @@ test('a client that restarts its xids on a new connection gets no mismatched rep
 
 test('a write that is applied while its connection closes does not hide a later one', () => {
   const harness = new ClientServiceHarness();
-  const first = harness.client();
+  const first = harness.resume(harness.client());
   first.send(1, SET);
   // A real socket reports its close in a later event-loop iteration.
   const finishClose = first.socket.destroy.bind(first.socket);
   Object.assign(first.socket, { destroy: () => undefined });
   const reconnected = harness.resume(first);
-  harness.commitSetData(first, 1, 1);
+  harness.commitSetData(first, resumedCxid(1, 1), 1);
   finishClose();
   reconnected.send(1, SET);
-  harness.commitSetData(first, 1, 2);
+  harness.commitSetData(first, resumedCxid(1, 1), 2);
   assert.deepEqual(reconnected.replies(), ['1@4']);
 });
 
