@@ -1,6 +1,6 @@
 /**
- * Every time in the life of a session, as a fraction of its timeout. Locks are safe only while these
- * keep the order that `checkSessionTiming` asserts. ARCHITECTURE.md has the timeline.
+ * Every time in the life of a session, as a fraction of its timeout. Locks are safe only while
+ * these keep the order that `checkSessionTiming` asserts. ARCHITECTURE.md has the timeline.
  */
 import { invariant } from './invariant.ts';
 
@@ -9,7 +9,7 @@ export const SESSION_TIMING = {
   client: {
     /** An idle client pings after this. */
     ping: 1 / 3,
-    /** Without data for this long, it leaves its server. A stock client trusts its locks until then. */
+    /** Without data for this long, it leaves its server, and only then distrusts its locks. */
     readTimeout: 2 / 3,
     /** Without data for this long, it gives up its session. */
     giveUp: 4 / 3,

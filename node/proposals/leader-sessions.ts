@@ -57,7 +57,7 @@ export class LeaderSessions {
     this.onExpired = onExpired;
     const stepMs = Math.ceil(options.tickTimeMs * EXPIRY_STEP_TICKS);
     this.tracker = new SessionTracker(stepMs, options.tickTimeMs * SLOW_GRACE_TICKS);
-    // The election has already delayed every expiry, so the usual grace starts with the first check.
+    // The election has already delayed every expiry, so the usual grace starts at the first check.
     this.setGrace(0);
     this.gate = new SessionGate(this.tracker, options.sid, options.localSessions);
     const nowMs = this.nowMs();

@@ -1,6 +1,6 @@
 /**
  * Measures the pauses of this process, like ZooKeeper's JvmPauseMonitor. A pause lasts from when a
- * timer is due until the process runs it. Others did not fall silent meanwhile: it was not listening.
+ * timer is due until the process runs it. The silence of others in that time proves nothing.
  */
 import { type Cancel, nearestCoarseStepMs, type Pauses, type Timers } from '../core/clock.ts';
 

@@ -2,7 +2,7 @@
  * Makes a client lose its connection before its session can expire. Most clients trust their locks
  * while their server responds, but a touch renews a session only if it reaches the leader, and no
  * later leader has begun. While no quorum confirms that, ping replies are therefore held back. In
- * the end the connection is closed, because replies to reads and watch events reassure a client too.
+ * the end the connection is closed, because other replies and watch events reassure a client too.
  */
 
 import type { Cancel } from '../core/clock.ts';

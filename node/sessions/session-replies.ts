@@ -63,8 +63,8 @@ export class SessionReplies {
   }
 
   /**
-   * Sends the withheld ping replies; false if there are none. It must precede any later reply, which
-   * a client that pairs by order would take for the ping's.
+   * Sends the withheld ping replies; false if there are none. It must precede any later reply,
+   * which a client that pairs by order would take for the ping's.
    */
   releasePings(): boolean {
     if (this.heldPings === 0) return false;
