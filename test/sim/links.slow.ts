@@ -78,6 +78,19 @@ it('followers of a healthy ensemble send each other nothing', async () => {
   assert.ok(sent >= 60 && sent < 80, `${sent} packets`);
 });
 
+for (const outageMs of [2500, 2750, 3000, 3250]) {
+  it(`a leader serves within half a second after an outage of ${outageMs} ms`, async () => {
+    const [boards, ...servers] = await startEnsemble();
+    const { network } = boards.ensemble;
+    const hosts = servers.map(({ host }) => host);
+    for (const from of hosts) for (const to of hosts) network.cut(from, to);
+    network.silence(hosts, null);
+    await boards.runFor(outageMs);
+    network.healAll();
+    await until(boards, () => servers.filter(({ isServing }) => isServing).length >= 2, 500);
+  });
+}
+
 for (const how of ['whose disk is slow', 'whose process stalls'] as const) {
   it(`the leader waits for a follower ${how} in synchronization`, async () => {
     const [boards, one, two, three] = await startEnsemble();

@@ -9,7 +9,7 @@
  * it on every new connection; notifications are idempotent.
  *
  * While this server is not serving, it monitors its connections to the voters: it replaces
- * unresponsive ones and dials missing voters every second. While it is serving, the port is idle.
+ * unresponsive ones and dials missing voters at least every second. Otherwise, the port is idle.
  *
  * A guest is a server that is not listed in the local zoo.cfg. Guests are accepted because they may
  * be observers.
@@ -105,6 +105,8 @@ interface PeerSlot {
   /** Dials in progress. The first to connect cancels the others. */
   readonly dials: Set<Socket>;
   dialedAtMs: number;
+  /** The last dial that `dialBriefly` has started. */
+  briefDial?: Socket | undefined;
   /** The peer's last vote advertised no heartbeat interval, so the peer is not pinged. */
   lacksPings: boolean;
   /** A connection timed out, and none has been shown to work since. */
@@ -141,6 +143,7 @@ export class ElectionPort {
   private anonymousCount = 0;
   private voters: ReadonlySet<number> = new Set();
   private cancelMonitor: Cancel | null = null;
+  private monitoringSinceMs = 0;
   private isClosed = false;
   /** The heartbeat timeout in this server's last vote; 0 if it was at its minimum. */
   private raisedTimeoutMs = 0;
@@ -263,6 +266,7 @@ export class ElectionPort {
     this.voters = sids;
     const { limits } = this.options;
     if (limits === undefined || this.cancelMonitor !== null || this.isClosed) return;
+    this.monitoringSinceMs = this.timers.nowMs();
     for (const slot of this.slots.values()) {
       slot.link?.expectResponse();
       // Forget the last vote sent to an observer, because it names the previous leader.
@@ -340,7 +344,23 @@ export class ElectionPort {
     }
     // The kernel retransmits a lost SYN with growing backoff, so dial again. Earlier dials
     // continue, since they may only be slow.
-    if (this.timers.nowMs() - slot.dialedAtMs >= DIAL_BACKOFF_MAX_MS) this.dial(slot);
+    const nowMs = this.timers.nowMs();
+    if (nowMs - slot.dialedAtMs >= DIAL_BACKOFF_MAX_MS) this.dial(slot);
+    else if (nowMs - this.monitoringSinceMs < limits.syncLimitMs) this.dialBriefly(slot);
+  }
+
+  /**
+   * ZooKeeper needs no election after an outage shorter than syncLimit, and short sessions cannot
+   * spare a second, so look for the end of such an outage at every check. Each of these dials
+   * replaces the previous one, or a returning link would start all their TLS handshakes at once.
+   * Callback requests are not repeated like this, because each one closes the peer's connection.
+   */
+  private dialBriefly(slot: PeerSlot): void {
+    if (!slot.hasTimedOut || slot.sid > this.options.sid) return;
+    const { briefDial, dialedAtMs } = slot;
+    if (briefDial !== undefined && slot.dials.delete(briefDial)) briefDial.destroy();
+    slot.briefDial = this.dial(slot);
+    slot.dialedAtMs = dialedAtMs;
   }
 
   private async replaceIfAddressLost(slot: PeerSlot): Promise<void> {
@@ -559,8 +579,8 @@ export class ElectionPort {
   private dial(
     slot: PeerSlot,
     address = this.options.peers.get(slot.sid) ?? slot.guestAddress,
-  ): void {
-    if (address === undefined) return;
+  ): Socket | undefined {
+    if (address === undefined) return undefined;
     slot.cancelRetry?.();
     slot.cancelRetry = null;
     slot.dialedAtMs = this.timers.nowMs();
@@ -599,6 +619,7 @@ export class ElectionPort {
       socket.off('error', onError);
       this.adopt(slot, socket, NO_BYTES);
     });
+    return socket;
   }
 
   /**
