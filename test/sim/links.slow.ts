@@ -88,6 +88,8 @@ for (const outageMs of [2500, 2750, 3000, 3250]) {
     await boards.runFor(outageMs);
     network.healAll();
     await until(boards, () => servers.filter(({ isServing }) => isServing).length >= 2, 500);
+    // The third may have been elected too, with a vote that no longer holds.
+    await until(boards, () => servers.every(({ isServing }) => isServing), 1000);
   });
 }
 

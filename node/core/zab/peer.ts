@@ -265,7 +265,13 @@ export class ZabPeer {
       this.election === null
         ? roleMs
         : Math.min(this.ctx.affiliations.dueMs, this.undialable.dueMs);
-    return Math.min(roleMs, candidatesMs, this.candidacy.dueMs);
+    const supportersMs = this.awaitedSupporters?.dueMs ?? Number.POSITIVE_INFINITY;
+    return Math.min(roleMs, candidatesMs, supportersMs, this.candidacy.dueMs);
+  }
+
+  /** Null unless this peer has been elected, and does not serve yet. */
+  private get awaitedSupporters(): Supporters | null {
+    return this.leader?.isServing === false ? this.supporters : null;
   }
 
   get mustResync(): boolean {
@@ -386,11 +392,21 @@ export class ZabPeer {
     this.probe?.tick(this.ctx.nowMs);
     this.leader?.tick();
     this.learner?.tick();
+    this.askMissingSupporters();
     this.restartElectionIfEligible();
     this.reviewCandidates();
     if (this.election === null) return;
     this.warnAboutBlockingList();
     this.finishElection(this.election.tick(this.ctx.nowMs));
+  }
+
+  /** Repeats the winning vote, because only a LOOKING sender is told whom a peer follows. */
+  private askMissingSupporters(): void {
+    const { leader, awaitedSupporters: supporters } = this;
+    const { nowMs, heartbeats } = this.ctx;
+    if (leader?.abandonReason !== null || supporters === null || nowMs < supporters.dueMs) return;
+    for (const sid of supporters.takeMissing(leader.learners, nowMs + heartbeats.timeoutMs()))
+      this.notify(sid, { ...this.leaderNotification(), state: PeerState.looking });
   }
 
   private electionLink(sid: number, isUp: boolean): void {
@@ -459,6 +475,8 @@ export class ZabPeer {
     }
     if (notification.lagsBehind !== undefined && this.learner?.leader === from)
       this.learner.lagsBehind(notification.lagsBehind);
+    if (this.isDesertedBy(from, notification))
+      return this.startElection(`server ${from} has joined leader ${notification.leader}`);
     // A leader or follower responds to a LOOKING peer with the current leader. An observer does
     // not: its response is never counted, and voters would respond to it in turn, causing an
     // endless message loop (see election.ts).
@@ -490,6 +508,15 @@ export class ZabPeer {
     if (!isLearnerOrServing) leader.heartbeat.recordLooking(from, notification);
     if (!this.isVoter(config.sid)) return;
     this.notify(from, this.leaderNotification());
+  }
+
+  /** Whether a supporter that this elected leader needs has joined another leader. */
+  private isDesertedBy(from: number, notification: Notification): boolean {
+    const { leader, awaitedSupporters: supporters } = this;
+    if (leader === null || supporters?.has(from) !== true) return false;
+    const { state, leader: joined } = notification;
+    if (state === PeerState.looking || joined === this.ctx.config.sid) return false;
+    return !supporters.canReachQuorum(from, notification, leader.learners);
   }
 
   /** Includes the voters of a pending reconfiguration that another peer has reported. */
@@ -646,7 +673,8 @@ export class ZabPeer {
     this.ctx.log('info', isLeader ? 'elected leader' : `following server ${elected.vote.leader}`, {
       electionEpoch: elected.electionEpoch,
     });
-    this.supporters = new Supporters(this.electionConfig, elected);
+    const askAtMs = this.ctx.nowMs + this.ctx.heartbeats.timeoutMs();
+    this.supporters = new Supporters(this.electionConfig, elected, askAtMs);
     const others = new Set([...elected.supporters].filter((sid) => sid !== config.sid));
     if (isLeader) this.lead();
     else this.follow(elected.vote.leader, !config.verifier.containsQuorum(others));

@@ -260,7 +260,10 @@ describe('ACKEPOCH', () => {
 describe('discovery is abandoned', () => {
   it('after initLimit without FOLLOWERINFO from a quorum', () => {
     const driver = electLeader();
-    for (let ms = 100; ms < 2000; ms += 100) assert.deepEqual(driver.advance(100), []);
+    // These voters count as ZooKeeper servers, so the pauses between questions double.
+    const questions = electionOutputs(1).slice(1);
+    for (let ms = 100; ms < 2000; ms += 100)
+      assert.deepEqual(driver.advance(100), ms === 600 || ms === 1200 ? questions : []);
     assert.deepEqual(driver.advance(100), electionOutputs(2));
   });
 
