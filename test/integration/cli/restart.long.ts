@@ -77,12 +77,13 @@ describe('picket restart', { concurrency: true }, () => {
 });
 
 describe('a limit that has been reached is raised in turns', () => {
-  const last = RELEASES.at(-1) ?? assert.fail();
-  const skip = releaseSkipReason(last) ?? false;
-  test(`the size of the tree, starting with ${last.version}`, { skip }, async (t) => {
+  // The manual promises turns with a full tree on these servers too.
+  const old = RELEASES.find(({ version }) => version === '0.5.0') ?? assert.fail();
+  const skip = releaseSkipReason(old) ?? false;
+  test(`the size of the tree, starting with ${old.version}`, { skip }, async (t) => {
     const boards = await threeBoards('picket.tree.bytesMax=1048576');
     configure(boards);
-    const program = [process.execPath, buildReleased(last).main];
+    const program = [process.execPath, buildReleased(old).main];
     for (const board of boards) board.start('server', { program }, false);
     await awaitStatus(boards[0], /^Healthy/);
     const client = await connect(boards.map((it) => `127.0.0.1:${it.clientPort}`).join());
