@@ -262,10 +262,20 @@ export const SEARCHES: Suites = {
   },
 };
 
-/** The searches, and the tests of the tests. */
+/** The searches, the tests that a busy machine would fail, and the tests of the tests. */
 export const NIGHTLY: Suites = {
   ...SEARCHES,
   supervised: SUITES.supervised,
+  'shipped-timeouts': {
+    about: 'the tests of replication and the library, with the timeouts that users get; root',
+    steps: [
+      // Of the library's interop tests, the others run on ZooKeeper.
+      `--quick --slow --interop integration/replication/ library/api.slow library/faults.slow
+        library/timing library/mixed-replay library-names secure-library.test`,
+    ],
+    env: { PICKET_SHIPPED_TIMEOUTS: '1' },
+    minutes: 10,
+  },
   bugs: {
     about: 'injects each seeded bug and checks that the simulator finds it [BUG...]',
     steps: ['sim/bugs/main'],

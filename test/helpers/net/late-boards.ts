@@ -8,10 +8,12 @@ import path from 'node:path';
 import { assertNoPoweroff } from '../boards/no-poweroff.ts';
 import { MAIN } from '../commands/run-picket.ts';
 import { ServerHome } from '../servers/server-home.ts';
+import { SHIPPED_TICKS, TICKS, tickLines } from '../servers/timeouts.ts';
 import { Program, until } from '../system/processes.ts';
 
 export const AVAHI = '/usr/sbin/avahi-daemon';
-const OUTPUT_TIMEOUT_MS = 40_000;
+/** In ticks, because a server tests whether it can dial another only every 16 ticks. */
+const OUTPUT_TIMEOUT_MS = 80 * TICKS.tickTimeMs;
 /** Each poll starts a process. */
 const OUTPUT_POLL_MS = 750;
 
@@ -80,7 +82,7 @@ export class LateBoard {
 
   configure(sid: number, lines: readonly string[]): void {
     const { dataDir, configFile } = this.home;
-    const common = ['tickTime=500', 'initLimit=20', 'syncLimit=5', 'clientPort=2181'];
+    const common = [...tickLines({ syncLimit: SHIPPED_TICKS.syncLimit }), 'clientPort=2181'];
     fs.writeFileSync(configFile, [`dataDir=${dataDir}`, ...common, ...lines, ''].join('\n'));
     fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
   }

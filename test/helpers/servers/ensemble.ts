@@ -12,6 +12,7 @@ import type { Dial } from '../../../node/client/transport.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { serverReport } from '../admin/four-letter.ts';
 import { until } from '../system/processes.ts';
+import { tickLines } from './timeouts.ts';
 
 export interface EnsembleServer {
   readonly sid: number;
@@ -222,9 +223,7 @@ export abstract class ProcessEnsemble<Options extends ProcessEnsembleOptions> im
       .sort((a, b) => a.sid - b.sid);
     const portKey = options.secureDial === undefined ? 'clientPort' : 'secureClientPort';
     const lines = [
-      `tickTime=${options.tickTimeMs ?? 500}`,
-      `initLimit=${options.initLimit ?? 20}`,
-      `syncLimit=${options.syncLimit ?? 10}`,
+      ...tickLines(options),
       `dataDir=${dataDir}`,
       `${portKey}=${server.clientPort}`,
       `${portKey}Address=127.0.0.1`,

@@ -24,6 +24,7 @@ import { RecordingLog } from '../system/recording-log.ts';
 import { tempDir } from '../system/temp-dir.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';
 import { claimMembers, type Member } from './picket.ts';
+import { tickLines } from './timeouts.ts';
 
 export interface LocalEnsembleOptions {
   /** Extra lines for every zoo.cfg. */
@@ -133,7 +134,8 @@ export class LocalEnsemble {
       fs.mkdirSync(dataDir);
       fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
       const lines = [
-        ...['tickTime=500', 'initLimit=20', 'syncLimit=10', `dataDir=${dataDir}`],
+        ...tickLines(),
+        `dataDir=${dataDir}`,
         ...(hasClientPort
           ? [`clientPort=${ports[i] ?? 0}`, 'clientPortAddress=127.0.0.1']
           : ['clientPort=0']),

@@ -9,6 +9,7 @@ import { MAIN } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
 import { killOnExit, SOURCE_MAPS } from '../system/processes.ts';
 import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
+import { unlessShipped } from './timeouts.ts';
 
 /** The repository root, resolved from the compiled file in dist. */
 export const REPO_DIR = path.resolve(import.meta.dirname, '../../../..');
@@ -16,10 +17,10 @@ export const REPO_DIR = path.resolve(import.meta.dirname, '../../../..');
 /**
  * zoo.cfg lines with which a busy machine causes no election, unless it exceeds syncLimit. The
  * default timeout may need one election to adapt, so use these where even that would fail a test.
+ * The suite `shipped-timeouts` removes the timeouts, so a test that is about one sets it itself.
  */
 export const STABLE_LEADER: readonly string[] = [
-  'picket.heartbeat.limitMs=60000',
-  'picket.leader.stallLimitMs=0',
+  ...unlessShipped('picket.heartbeat.limitMs=60000', 'picket.leader.stallLimitMs=0'),
   ...FAKE_SIGNALS_ONLY,
 ];
 

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { lockOwner } from '../../../node/log/lock/lock-file.ts';
 import { startPicket } from '../commands/run-picket.ts';
 import type { Program } from '../system/processes.ts';
+import { TICKS } from './timeouts.ts';
 
 const EXIT_TIMEOUT_MS = 20_000;
 
@@ -50,7 +51,11 @@ export class ServerHome {
     extraLines: readonly string[] = [],
     dataDir = this.dataDir,
   ) {
-    const lines = ['tickTime=500', `dataDir=${dataDir}`, `clientPort=${clientPort}`];
+    const lines = [
+      `tickTime=${TICKS.tickTimeMs}`,
+      `dataDir=${dataDir}`,
+      `clientPort=${clientPort}`,
+    ];
     lines.push('clientPortAddress=127.0.0.1', ...extraLines);
     fs.writeFileSync(this.configFile, `${lines.join('\n')}\n`);
   }

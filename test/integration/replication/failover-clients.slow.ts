@@ -8,12 +8,16 @@ import { killLeaderUnderLoad } from '../../helpers/clients/pinned-client.ts';
 import { newSession } from '../../helpers/clients/session-scenario.ts';
 import { awaitEqualZxids, awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { unlessShipped } from '../../helpers/servers/timeouts.ts';
 
 const ROUNDS = 4;
 
 test('busy clients of the followers survive repeated leader kills', async (context) => {
   // On a busy machine, a stall of the new leader would be a second failover.
-  const config = ['picket.heartbeat.limitMs=10000', 'picket.clients.electionPatienceMs=15000'];
+  const config = unlessShipped(
+    'picket.heartbeat.limitMs=10000',
+    'picket.clients.electionPatienceMs=15000',
+  );
   const ensemble = await PicketEnsemble.start(3, { tickTimeMs: 2000, config });
   context.after(() => ensemble.stop());
   for (let round = 1; round <= ROUNDS; round += 1) {

@@ -1,7 +1,7 @@
 /**
  * Ways to lose a leader other than SIGKILL: shutdown, leadership transfer, a hang and a dying gasp.
- * Writers on the other servers lose nothing, and no server waits for syncLimit, which is one minute
- * here.
+ * Writers on the other servers lose nothing, and no server waits for syncLimit, which is at least
+ * a minute here.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -16,6 +16,7 @@ import {
   logsOf,
 } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { unlessShipped } from '../../helpers/servers/timeouts.ts';
 import { until, withTimeout } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
@@ -34,8 +35,7 @@ before(async () => {
     syncLimit: 120,
     // Only the hung leader may time out, not one that a busy machine delays.
     config: [
-      'picket.heartbeat.limitMs=4000',
-      'picket.leader.stallLimitMs=0',
+      ...unlessShipped('picket.heartbeat.limitMs=4000', 'picket.leader.stallLimitMs=0'),
       `picket.cluster.keyFile=${keyFile}`,
     ],
   });

@@ -10,6 +10,7 @@ import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tr
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { SHIPPED_TICKS } from '../../helpers/servers/timeouts.ts';
 import { killAll, Program } from '../../helpers/system/processes.ts';
 
 const LOAD_MS = 120_000;
@@ -18,8 +19,7 @@ const CLIENTS = 16;
 const ELECTIONS_MAX = 1;
 
 test('writes at full speed beside two busy loops per core keep the leader', async (t) => {
-  const defaults = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
-  const ensemble = await PicketEnsemble.start(3, defaults);
+  const ensemble = await PicketEnsemble.start(3, SHIPPED_TICKS);
   t.after(() => ensemble.stop().finally(killAll));
   const client = await connectClient(ensemble, [1, 2, 3]);
   await client.create(LOAD, '');

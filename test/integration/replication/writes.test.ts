@@ -13,6 +13,7 @@ import {
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { hasShippedTimeouts } from '../../helpers/servers/timeouts.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WRITES_DEFAULT = 200;
@@ -32,7 +33,8 @@ const writes = parseWriteCount();
 test(`${writes} writes by ${CLIENTS} clients survive ${KILLS} leader kills`, async (context) => {
   // Only the writers survive a lost connection, so a stalled server must not cause one.
   const config = ['maxSessionTimeout=30000'];
-  const ensemble = await PicketEnsemble.start(3, { syncLimit: 60, config });
+  const limits = hasShippedTimeouts ? {} : { syncLimit: 60 };
+  const ensemble = await PicketEnsemble.start(3, { ...limits, config });
   context.after(() => ensemble.stop());
   const first = await connectClient(ensemble, [1, 2, 3]);
   await first.create(LOAD, '');

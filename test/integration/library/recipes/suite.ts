@@ -1,6 +1,7 @@
 /** Declares one test for each fault. They share an ensemble and its workers. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { hasShippedTimeouts } from '../../../helpers/servers/timeouts.ts';
 import { FAULTS } from './faults.ts';
 import { type ServerKind, type Site, startSite, Trial } from './trial.ts';
 
@@ -18,6 +19,8 @@ export function testRecipesUnderFaults(kind: ServerKind): void {
     await site?.stop();
   });
   for (const [name, fault] of Object.entries(FAULTS)) {
+    // This fault needs a leader without timeouts, and all faults share the servers.
+    if (hasShippedTimeouts && fault === FAULTS['a deposed leader']) continue;
     test(`every recipe keeps its guarantees under ${name}`, async () => {
       const violations = await trial?.run(fault);
       assert.deepEqual(violations, [], `PICKET_SEED=${seed}\n${violations?.join('\n')}`);

@@ -10,6 +10,7 @@ import { claimPorts } from '../../../helpers/net/ports.ts';
 import type { Ensemble, ServerLine } from '../../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../../helpers/servers/picket.ts';
 import { QuorumProxy } from '../../../helpers/servers/quorum-proxy.ts';
+import { hasShippedTimeouts, unlessShipped } from '../../../helpers/servers/timeouts.ts';
 import { killOnExit, until } from '../../../helpers/system/processes.ts';
 import { checkHolds, checkState } from './checkers.ts';
 import { type Command, LOCKS, type Message, SESSION_TIMEOUT_MS } from './history.ts';
@@ -47,14 +48,16 @@ export async function startSite(kind: ServerKind, count = 3): Promise<Site> {
     for (const proxy of proxies.values()) proxy.close();
   };
   const config = [`maxSessionTimeout=${SESSION_TIMEOUT_MS}`];
-  // A deposed leader must not find out by a timeout.
-  const options = { quorumPortOf, config, syncLimit: 600, initLimit: 40, wait: false };
+  // A deposed leader must not find out by a timeout. With the shipped ones, suite.ts deposes none.
+  const limits = hasShippedTimeouts ? {} : { syncLimit: 600, initLimit: 40 };
+  const noHeartbeats = unlessShipped(
+    'picket.heartbeat.intervalMs=0',
+    'picket.leader.stallLimitMs=0',
+  );
+  const options = { quorumPortOf, config, ...limits, wait: false };
   const ensemble = await (kind === 'apache'
     ? ApacheEnsemble.start(count, options)
-    : PicketEnsemble.start(count, {
-        ...options,
-        config: [...config, 'picket.heartbeat.intervalMs=0', 'picket.leader.stallLimitMs=0'],
-      }));
+    : PicketEnsemble.start(count, { ...options, config: [...config, ...noHeartbeats] }));
   return { ensemble, proxies, stop: () => ensemble.stop().finally(closeProxies) };
 }
 
