@@ -68,6 +68,11 @@ export const SUITES = {
     env: { PICKET_KILLS: '4' },
     minutes: 10,
   },
+  'other-clients': {
+    about: 'Rust, Go and asyncio clients through a stalled disk and a failover; cargo, go',
+    steps: [`${INSTALL} otherClients`, '--long clients/other-clients'],
+    minutes: 5,
+  },
   differential: {
     about: 'random requests to Picket and ZooKeeper [--ops N --seed S --ensemble --reconfig]',
     steps: [`${INSTALL} zookeeper`, 'differential/main'],
