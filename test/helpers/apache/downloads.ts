@@ -1,6 +1,6 @@
 /**
- * Pinned third-party software from Maven Central, PyPI, npm and conda-forge. It is downloaded by
- * `mvn`, `pip`, `npm` and `micromamba`, so the user's mirrors and proxies apply, and cached in
+ * Pinned third-party software from package registries. It is downloaded by their own clients, such
+ * as `mvn` and `pip`, so the user's mirrors and proxies apply, and cached in
  * `$XDG_CACHE_HOME/picket-tests`.
  */
 import { spawnSync } from 'node:child_process';
@@ -99,6 +99,31 @@ export function debianDownload(name: string, packages: readonly string[]): Downl
   return new Download(name, packages, (target) =>
     runInstaller('sh', ['-ec', script, target, ...packages]),
   );
+}
+
+/** The program of a Cargo package, in `bin`. `files` are its manifest and sources. */
+export function cargoBuild(name: string, dir: string, files: readonly string[]): Download {
+  return buildFromCopy(name, dir, files, 'cargo install --quiet --debug --path . --root "$0"');
+}
+
+/** The program of a Go module, in `bin`. `files` are its go.mod and sources. */
+export function goBuild(name: string, dir: string, files: readonly string[]): Download {
+  return buildFromCopy(name, dir, files, 'go build -mod=mod -o "$0/bin/" .');
+}
+
+/** The copy keeps lock files and build outputs out of the repository. An edit causes a rebuild. */
+function buildFromCopy(
+  name: string,
+  dir: string,
+  files: readonly string[],
+  script: string,
+): Download {
+  const texts = files.map((file) => fs.readFileSync(path.join(dir, file), 'utf8'));
+  return new Download(name, texts, (target) => {
+    const copy = path.join(path.dirname(target), 'source');
+    for (const file of files) fs.cpSync(path.join(dir, file), path.join(copy, file));
+    runInstaller('sh', ['-ec', `cd "$1"; ${script}`, target, copy]);
+  });
 }
 
 function coordinates(artifact: string): string {

@@ -13,16 +13,16 @@ import { filesIn, readFile } from '../repository/source-files.ts';
 import { recall, remember } from '../runner/earlier-runs.ts';
 import { isShortRun } from '../runner/short-run.ts';
 import { type Ensemble, logsOf } from '../servers/ensemble.ts';
-import { PicketEnsemble, picketSkipReason, REPO_DIR, STABLE_LEADER } from '../servers/picket.ts';
+import { PicketEnsemble, picketSkipReason, STABLE_LEADER } from '../servers/picket.ts';
 import { killAll, Program } from '../system/processes.ts';
-import { PYTHON, type SoftwareName, softwareMissing } from './software.ts';
+import { PROGRAMS_DIR, PYTHON, type SoftwareName, softwareMissing } from './software.ts';
 
 const { PICKET_INTEROP_ON, PICKET_REQUIRE_INTEROP } = process.env;
 
 /** True if the scenarios run on ZooKeeper, to validate the scenarios themselves. */
 export const onApache = PICKET_INTEROP_ON === 'apache';
 
-export const PROGRAMS_DIR = path.join(REPO_DIR, 'test/interop/programs');
+export { PROGRAMS_DIR };
 
 const TIMEOUT_MS = 400_000;
 

@@ -4,12 +4,15 @@
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
+import path from 'node:path';
 import { chromiumPath } from '../admin/browser.ts';
 import { apacheUnavailableReason } from '../apache/apache.ts';
 import {
+  cargoBuild,
   condaDownload,
   type Download,
   debianDownload,
+  goBuild,
   npmDownload,
   pipDownload,
 } from '../apache/downloads.ts';
@@ -23,8 +26,11 @@ import {
   ZOOKEEPER_JARS,
 } from '../apache/versions.ts';
 import { CONDA_MOSQUITTO } from '../mqtt/mqtt.ts';
+import { REPO_DIR } from '../servers/picket.ts';
 
 export { PYTHON };
+
+export const PROGRAMS_DIR = path.join(REPO_DIR, 'test/interop/programs');
 
 const DEBIAN_CURATOR_JARS = [
   ...['curator-client', 'curator-framework', 'curator-recipes', 'curator-x-discovery', 'guava'].map(
@@ -70,6 +76,13 @@ export const HOME_ASSISTANT = pipDownload('home-assistant-2026.12.2', HOME_ASSIS
   'aiohasupervisor==0.11.0',
 ]);
 
+export const AIOZK = pipDownload('aiozk-0.32.0', PYTHON, ['aiozk==0.32.0']);
+export const RUST_ROUNDS = cargoBuild('rust-rounds', `${PROGRAMS_DIR}/rust`, [
+  'Cargo.toml',
+  'src/main.rs',
+]);
+export const GO_ROUNDS = goBuild('go-rounds', `${PROGRAMS_DIR}/go`, ['go.mod', 'main.go']);
+
 export const SOFTWARE = {
   zookeeper: {
     description: "Apache ZooKeeper's server and zkCli",
@@ -111,6 +124,13 @@ export const SOFTWARE = {
         ? CURATOR.isPresent()
         : DEBIAN_CURATOR_JARS.every((jar) => fs.existsSync(jar))) &&
       spawnSync('javac', ['-version']).status === 0,
+  },
+  otherClients: {
+    description: 'aiozk, and the Rust and Go clients, which need cargo and go in the PATH',
+    packages: ['python3-pip'],
+    downloads: [AIOZK, RUST_ROUNDS, GO_ROUNDS],
+    isOptional: true,
+    isPresent: () => AIOZK.isPresent() && RUST_ROUNDS.isPresent() && GO_ROUNDS.isPresent(),
   },
   kafka: {
     description: 'Kafka and a Java compiler',
