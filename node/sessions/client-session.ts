@@ -139,11 +139,12 @@ export class ClientSession implements HostedSession {
   }
 
   /** Binds a valid session to this connection and starts reading requests. */
-  establish(id: SessionId, timeoutMs: number): void {
+  establish(id: SessionId, timeoutMs: number, lastZxidSeen: Zxid): void {
     this.sessionId = id;
     this.sessionTimeoutMs = timeoutMs;
     this.lastRequestAtMs = this.host.nowMs();
     this.replies.lastAtMs = this.lastRequestAtMs;
+    if (!this.acceptsUnaskedReplies) this.replies.lastZxid = lastZxidSeen;
     this.expiryGuard.start();
     this.connection.completeHandshake();
     this.connection.resume();
@@ -172,16 +173,19 @@ export class ClientSession implements HostedSession {
     if (this.mayRenew) this.host.touch(this);
     const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
     const isPing = opCode === OpCode.ping;
-    if (isPing && this.awaitsAdmission) this.handleFrame(frame);
+    if (isPing && this.mayPingSkipAdmission) this.handleFrame(frame);
     else if (this.connection.awaitsTurn && !isPing && !READS.has(opCode))
       this.connection.holdBack(frame);
     else this.host.admission.submit(this, frame);
     this.keepAlive.watch();
   }
 
-  /** Whether requests wait for their turn, which a ping need not do. In an election, it must. */
-  private get awaitsAdmission(): boolean {
-    return this.mayRenew && this.host.upstream !== null && this.host.admission.hasQueued(this);
+  /** A ping need not wait behind requests that await their turn, except in an election. */
+  private get mayPingSkipAdmission(): boolean {
+    const { host } = this;
+    const sinceMs = host.admission.queuedSinceMs(this);
+    if (sinceMs === undefined || !this.mayRenew || host.upstream === null) return false;
+    return this.keepAlive.mayOvertake(host.nowMs(), sinceMs);
   }
 
   /** Handles one request frame. With `isThrottled`, the request waited too long and is rejected. */
@@ -443,6 +447,7 @@ export class ClientSession implements HostedSession {
   }
 
   private logIn(xid: number, opCode: number, reader: JuteReader): void {
+    this.replies.releasePings();
     if (opCode === OpCode.auth) {
       return this.login.onAuthPacket(xid, decodeRequest(opCode, reader) as AuthRequest);
     }

@@ -173,7 +173,7 @@ export class Handshake {
     // Writes from the session's earlier connections may still be outstanding. An observer has not
     // logged those proposals, so use the leader's `lastZxid` if it is higher.
     client.sinceZxid = Math.max(this.options.lastLogged(), lastZxid);
-    client.session.establish(id, client.timeoutMs);
+    client.session.establish(id, client.timeoutMs, request?.lastZxidSeen ?? 0);
     if (request?.session.isNone === true) this.recordCreated(client);
   }
 

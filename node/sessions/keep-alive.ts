@@ -15,6 +15,8 @@ import type { SessionQueue } from './session-queue.ts';
 import type { SessionReplies } from './session-replies.ts';
 
 const TIMING = SESSION_TIMING.server;
+/** Allows for a delayed TCP acknowledgment between two frames that were sent together. */
+const TOGETHER_MS = 100;
 
 export interface KeepAliveOptions {
   readonly session: HostedSession & {
@@ -59,10 +61,18 @@ export class KeepAlive {
     this.cancel?.();
   }
 
+  /**
+   * Whether a ping may be answered ahead of requests that have waited since `oldestMs`. A client
+   * that pairs replies by order pings only when idle, but requests of that instant may go first.
+   */
+  mayOvertake(pingMs: number, oldestMs = pingMs): boolean {
+    return this.options.session.acceptsUnaskedReplies || pingMs - oldestMs >= TOGETHER_MS;
+  }
+
   /** Whether a ping from the client would not reach its session now. */
   private get isUnheard(): boolean {
     const { session, host } = this.options;
-    return !session.connection.isReading || host.admission.hasQueued(session);
+    return !session.connection.isReading || host.admission.queuedSinceMs(session) !== undefined;
   }
 
   private isDelayedSince(sinceMs: number): boolean {
@@ -74,8 +84,11 @@ export class KeepAlive {
 
   private breakSilence(lastCheckMs: number): void {
     const { session, host, pending, replies } = this.options;
+    let oldestMs: number | undefined;
     for (const item of pending.items()) {
+      if ('startMs' in item) oldestMs ??= item.startMs;
       if (item.kind !== 'ping' || item.isAnswered === true || item.startMs > lastCheckMs) continue;
+      if (!this.mayOvertake(item.startMs, oldestMs)) continue;
       item.isAnswered = true;
       replies.sendEarlyPing();
     }

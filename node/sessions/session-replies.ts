@@ -13,11 +13,16 @@ import type { SessionHost } from './session-host.ts';
 /** One of: a function that appends the frame; a large frame in parts; null for an oversized one. */
 export type ReplyContent = ((writer: JuteWriter) => void) | readonly Uint8Array[] | null;
 
-/** Clients ignore this zxid. A reply out of order has it, as watch events may still be held. */
+/** For a reply that says nothing about the tree. */
 export const NO_ZXID: Zxid = -1;
 
 export class SessionReplies {
   lastAtMs = 0;
+  /**
+   * An early ping reply repeats this: some clients store any zxid, and a newer one would hide the
+   * watch events that are still held.
+   */
+  lastZxid = NO_ZXID;
   private heldPings = 0;
   private readonly connection: ClientConnection;
   private readonly host: SessionHost;
@@ -37,6 +42,7 @@ export class SessionReplies {
     isUpdate = false,
   ): number | null {
     this.releasePings();
+    if (xid !== Xid.renewal) this.lastZxid = zxid;
     const bytes = this.write(content);
     if (bytes === null) {
       this.connection.write((writer) =>
@@ -53,7 +59,9 @@ export class SessionReplies {
 
   /** Sends a ping reply ahead of the pending requests: see keep-alive.ts. */
   sendEarlyPing(): void {
-    this.connection.write((writer) => writeHeaderReply(writer, Xid.ping, NO_ZXID, ErrorCode.ok));
+    this.connection.write((writer) =>
+      writeHeaderReply(writer, Xid.ping, this.lastZxid, ErrorCode.ok),
+    );
     this.lastAtMs = this.host.nowMs();
   }
 

@@ -84,9 +84,9 @@ export class Admission {
     return this.inFlight.count;
   }
 
-  /** Whether a request of the session has not started yet. */
-  hasQueued(session: AdmittedSession): boolean {
-    return this.gate.usageOf(session) !== undefined;
+  /** When the session's oldest request that has not started arrived; undefined if there is none. */
+  queuedSinceMs(session: AdmittedSession): number | undefined {
+    return this.gate.oldestOf(session)?.sinceMs;
   }
 
   /** Starts or queues a session's request, or closes its connection. */

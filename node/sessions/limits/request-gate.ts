@@ -91,6 +91,10 @@ export class RequestGate<C extends Requester> {
     return this.count === 0 ? undefined : this.queues.get(client);
   }
 
+  oldestOf(client: C): GatedRequest<C> | undefined {
+    return this.count === 0 ? undefined : this.queues.get(client)?.requests.head;
+  }
+
   /** The total size of the queued requests whose length satisfies `isCounted`. */
   sumBytes(isCounted: (bytes: number) => boolean): number {
     let sum = 0;

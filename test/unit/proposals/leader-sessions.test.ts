@@ -192,7 +192,7 @@ test('a session is resumed only once a quorum has confirmed the leader', () => {
   assert.deepEqual(harness.sent, [{ ...rejectionOf(LONG), isValid: true }]);
 });
 
-test("a learner's touches are confirmed only by a quorum, and not once the leader has stopped", () => {
+test("a learner's touches need a quorum, and a leader that has not stopped", () => {
   const harness = new LeaderHarness();
   const service = harness.lead();
   const report = { type: 'renew', session: NO_SESSION, id: 0 } as const;

@@ -118,11 +118,15 @@ test('a connection that ends stays open for as long as it drains', () => {
 test('a ping behind a stalled write is answered early, and only once', () => {
   const bench = new ClientServiceHarness();
   const client = bench.client();
+  client.send(7, GET);
+  assert.deepEqual(client.replies(), ['7@2']);
   client.send(1, SET);
+  bench.apply(NO_SESSION, 0, { ...SET, version: 1 });
+  bench.clock.time.runFor(TIMEOUT_MS / 3);
   for (let i = 0; i < 20; i += 1) {
     client.send(Xid.ping, PING);
     bench.clock.time.runFor(TIMEOUT_MS / 5);
-    assert.deepEqual(client.replies(), ['-2@-1']);
+    assert.deepEqual(client.replies(), ['-2@2'], 'it repeats the last zxid');
   }
   bench.commitSetData(client, 1, 1);
   bench.clock.time.runFor(TIMEOUT_MS);
@@ -147,10 +151,26 @@ test('a ping is answered once while the request before it cannot start', () => {
   bench.client().send(1, SET);
   const client = bench.client();
   client.send(1, SET);
+  bench.clock.time.runFor(TIMEOUT_MS / 4);
   for (let i = 0; i < 3; i += 1) {
     client.send(Xid.ping, PING);
     bench.clock.time.runFor(TIMEOUT_MS / 4);
     assert.deepEqual(xidsOf(client), [Xid.ping]);
+  }
+});
+
+test('a ping that came with a request keeps its place, as its client may pair by order', () => {
+  for (const lines of [[], ['request_throttle_max_requests=1']]) {
+    const bench = new ClientServiceHarness(lines);
+    const [other, client] = [bench.client(), bench.client()];
+    for (const it of [other, client]) it.send(1, SET);
+    client.send(Xid.ping, PING);
+    for (const it of [other, client]) {
+      bench.clock.time.runFor(TIMEOUT_MS / 3);
+      bench.commitSetData(it, 1, 1);
+    }
+    bench.clock.time.runFor(0);
+    assert.deepEqual(xidsOf(client), [1, Xid.ping]);
   }
 });
 

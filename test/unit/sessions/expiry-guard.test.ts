@@ -47,8 +47,9 @@ for (const leader of ['Picket', 'ZooKeeper']) {
 }
 
 test('so are the pings behind a stalled write', () => {
-  const { client, ping } = startLearner();
+  const { client, run, ping } = startLearner();
   client.send(1, { type: OpCode.setData, path: '/a', data: null, version: -1 });
+  run(STEP_MS, true);
   const replies = [true, true, true, true, false, false].map(ping);
   assert.equal(replies.indexOf(0), 5);
 });
@@ -64,6 +65,13 @@ test('no reply overtakes a ping reply that is held back', () => {
     );
     assert.equal(ping(true), opCode === OpCode.exists ? 1 : 0);
   }
+});
+
+test('nor does a login reply', () => {
+  const { client, ping } = startLearner();
+  assert.deepEqual([true, false, false].map(ping), [1, 1, 0]);
+  client.send(Xid.auth, { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('a:b') });
+  assert.match(client.replies().join(), /^-2@\d+,-4@/);
 });
 
 test('a client that keeps reading is disconnected before its session can expire', () => {
