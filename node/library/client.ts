@@ -197,7 +197,7 @@ export class LibraryClient implements api.Client {
       parents: options.parents ? plainParents : undefined,
       isProtected: options.protected ?? true,
     };
-    const deadline = connection.deadline(options);
+    const deadline = connection.writeDeadline(options);
     const create = () => createZnode(connection, znode, deadline);
     const created = await (options.parents ? connection.series(deadline, create) : create());
     return { path: created.path, stat: created.stat };
@@ -220,7 +220,7 @@ export class LibraryClient implements api.Client {
     checkPath(path);
     checkOptions(options, DELETE_RULES);
     const remove = options.recursive ? deleteSubtree : deleteZnode;
-    const deadline = this.#connection.deadline(options);
+    const deadline = this.#connection.writeDeadline(options);
     return await remove(this.#connection, path, options.version ?? -1, deadline);
   }
 
@@ -367,7 +367,7 @@ export class LibraryClient implements api.Client {
     checkPath(path);
     checkOptions(options, VERSION_RULES);
     const send = (client: ZooKeeperClient) => write(client, options?.version ?? -1);
-    const deadline = this.#connection.deadline(options);
+    const deadline = this.#connection.writeDeadline(options);
     return this.#connection.write(path, deadline, send, undefined, details);
   }
 
@@ -386,7 +386,7 @@ export class LibraryClient implements api.Client {
         throw badArguments('the options go before the callback');
       }
       if (work !== undefined) check('the callback', work, FUNCTION);
-      HeldLock.releaseLingering(this.#connection.session, path);
+      HeldLock.releaseLingering(this.#connection, path);
       let lock: HeldLock;
       try {
         lock = await acquire(path, options as Options);

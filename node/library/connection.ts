@@ -28,6 +28,7 @@ import {
 } from './arguments.ts';
 import { awaitBriefly, type Deadline, NO_DEADLINE, until } from './deadline.ts';
 import { isError, PicketError } from './errors.ts';
+import { type Holder, sessionForWrite } from './holders.ts';
 import { toBytes, toWireAcl } from './records.ts';
 import { type Request, type RequestDetails, RequestQueue } from './request-queue.ts';
 import { Session } from './session.ts';
@@ -58,6 +59,8 @@ export class Connection {
   readonly listeners = new Set<() => void>();
   /** The running callbacks of lock holders. */
   readonly callbacks = new Set<Promise<unknown>>();
+  /** Oldest first. */
+  readonly holders = new Set<Holder>();
   session: Session;
   /** Set if the connection closed because of an error. */
   failure: PicketError | undefined;
@@ -134,6 +137,11 @@ export class Connection {
   deadline(options: CallOptions | undefined): Deadline {
     const timeoutMs = options?.timeoutMs ?? this.options.timeoutMs ?? TIMEOUT_MS_DEFAULT;
     return { env: this.env, atMs: this.env.nowMs() + timeoutMs, signal: options?.signal };
+  }
+
+  /** For the application's writes. They must not outlive the session of a lock that they rely on. */
+  writeDeadline(options: CallOptions | undefined): Deadline {
+    return { ...this.deadline(options), session: sessionForWrite(this.holders, this.env.nowMs()) };
   }
 
   /** The given ACL, or the client's default, if there is one. */

@@ -3,12 +3,15 @@
 import { type Environment, SYSTEM_ENVIRONMENT } from '../client/environment.ts';
 import type { Cancel } from '../core/clock.ts';
 import { PicketError } from './errors.ts';
+import type { Session } from './session.ts';
 
 export interface Deadline {
   readonly env: Environment;
   /** The expiry time on the clock of `env`; may be infinite. */
   readonly atMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** If set, every request of the call is bound to this session. */
+  readonly session?: Session | undefined;
 }
 
 export const NO_DEADLINE: Deadline = { env: SYSTEM_ENVIRONMENT, atMs: Number.POSITIVE_INFINITY };

@@ -5,6 +5,7 @@
  * gets no result fails with the outcome `unknown`.
  */
 import { hasCode, MultiError, NotAppliedError, ZooKeeperError } from '../client/client-error.ts';
+import { delay } from '../client/environment.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { ErrorCode as WireCode } from '../core/request/error-code.ts';
 import { errorMessage } from '../core/system-error.ts';
@@ -58,6 +59,9 @@ interface Series {
 const IN_FLIGHT_MAX = 2_000;
 /** How long `close` waits for a check of readers or a series while no reply arrives. */
 const CLOSE_WAIT_MS = 3_000;
+/** Keeps a holder that repeats a refused write in a loop from blocking the process. */
+const REFUSAL_DELAY_MS = 10;
+const LOCK_EXPIRED = 'the session has expired, with a lock that was not released before this call';
 const RETRY_CODES = new Set<number>([
   WireCode.connectionLoss,
   WireCode.sessionExpired,
@@ -93,7 +97,9 @@ export class RequestQueue {
     this.chroot = chroot;
   }
 
-  async run<T>(request: Request<T>, deadline: Deadline): Promise<T> {
+  async run<T>(given: Request<T>, deadline: Deadline): Promise<T> {
+    const request = deadline.session ? { ...given, session: deadline.session } : given;
+    if (deadline.session?.endReason === 'expired') await delay(deadline.env, REFUSAL_DELAY_MS);
     let call: Call | undefined;
     let cancel: (() => void) | undefined;
     try {
@@ -327,13 +333,14 @@ export class RequestQueue {
     failure: unknown,
     { path, isRepeatable }: Request<unknown>,
     isSent: boolean,
-    { signal }: Deadline,
+    { signal, session }: Deadline,
   ): unknown {
     const outcome = isSent && !isRepeatable ? 'unknown' : 'not-done';
     if (typeof failure === 'string' && isErrorCode(failure)) {
       const isOutage = failure === 'Timeout' && !this.currentSession().isConnected;
       const closedDetail = failure === this.closedCode ? this.closedDetail : undefined;
-      const detail = isOutage ? this.describeOutage() : closedDetail;
+      const lockDetail = failure === 'SessionExpired' && session ? LOCK_EXPIRED : undefined;
+      const detail = isOutage ? this.describeOutage() : (closedDetail ?? lockDetail);
       const cause: unknown = failure === 'Aborted' ? signal?.reason : undefined;
       return new PicketError(failure, { path, outcome, detail, cause });
     }

@@ -14,6 +14,7 @@ export class Session {
   readonly client: ZooKeeperClient;
   readonly lease: Lease;
   endReason: 'expired' | 'closed' | undefined;
+  endedAtMs: number | undefined;
   private readonly listeners = new Map<string, Set<(event: ZnodeEvent) => void>>();
 
   constructor(options: ZooKeeperClientOptions) {
@@ -54,6 +55,7 @@ export class Session {
 
   end(reason: 'expired' | 'closed'): void {
     this.endReason ??= reason;
+    this.endedAtMs ??= this.client.env.nowMs();
     for (const listeners of this.listeners.values()) {
       for (const listener of listeners) listener(reason);
     }

@@ -78,7 +78,9 @@ export class TransactionBuilder implements Transaction {
     const ops = [...this.ops];
     if (ops.length === 0) return [];
     try {
-      const deadline = connection.deadline(options);
+      // A guard names the lock that the transaction relies on, and the servers check it.
+      const isGuarded = this.guardIndexes.size > 0;
+      const deadline = isGuarded ? connection.deadline(options) : connection.writeDeadline(options);
       const results = await connection.write(
         undefined,
         deadline,

@@ -8,6 +8,7 @@ import type { Connection } from '../connection.ts';
 import { type CreatedInSession, deleteOwn } from '../create.ts';
 import { awaitBriefly, type Deadline, NO_DEADLINE, onAbort } from '../deadline.ts';
 import { isError, type LossReason, PicketError, withOutcome } from '../errors.ts';
+import type { Holder } from '../holders.ts';
 import { nullIfMissing } from '../reads.ts';
 import type { Session } from '../session.ts';
 
@@ -30,6 +31,7 @@ export class HeldLock implements Lock {
   private loss: PicketError | undefined;
   readonly #connection: Connection;
   readonly #znode: CreatedInSession;
+  readonly #holder: Holder;
   private readonly controller = new AbortController();
   private readonly cleanups: (() => void)[] = [];
   private releasing: Promise<void> | undefined;
@@ -38,9 +40,10 @@ export class HeldLock implements Lock {
   /** When a lock without a callback came into doubt. */
   private inDoubtAtMs: number | undefined;
 
-  /** A client that contends for `root` again has given up its locks in doubt there. */
-  static releaseLingering(session: Session, root: string): void {
+  /** A client that contends for `root` again has given up its lost locks there. */
+  static releaseLingering({ session, holders }: Connection, root: string): void {
     session.lease.expireIfDue();
+    for (const holder of holders) if (holder.isLost && holder.root === root) holders.delete(holder);
     for (const [lock, itsRoot] of lingering.get(session) ?? []) {
       if (itsRoot === root) lock.releaseAfterGrace(lock.inDoubtAtMs);
     }
@@ -50,6 +53,7 @@ export class HeldLock implements Lock {
   constructor(connection: Connection, znode: CreatedInSession) {
     this.#connection = connection;
     this.#znode = znode;
+    this.#holder = { session: znode.session };
     this.path = znode.path;
     // The fencing token is the czxid. Unlike the sequence number, it keeps growing when the parent
     // is deleted and recreated.
@@ -58,6 +62,7 @@ export class HeldLock implements Lock {
     Object.defineProperty(this, 'signal', {
       enumerable: true,
       get: () => {
+        this.#holder.hasSignal = true;
         this.observe();
         return this.controller.signal;
       },
@@ -109,7 +114,8 @@ export class HeldLock implements Lock {
 
   /** Holds the lock until `work` settles. */
   async run<T>(work: (lock: Lock) => T | Promise<T>): Promise<T> {
-    const { callbacks } = this.#connection;
+    const { callbacks, holders } = this.#connection;
+    holders.add(this.#holder);
     const running = (async () => await work(this))();
     callbacks.add(running);
     let result: T;
@@ -136,6 +142,8 @@ export class HeldLock implements Lock {
    */
   releaseWhenInDoubt(root: string, isLeader: boolean): this {
     this.isObserved = isLeader;
+    this.#holder.root = root;
+    this.#connection.holders.add(this.#holder);
     const onLoss = (): void => {
       if (this.loss?.reason !== 'in-doubt') return;
       const { session } = this;
@@ -149,22 +157,8 @@ export class HeldLock implements Lock {
   }
 
   release(): Promise<void> {
-    if (this.releasing === undefined) {
-      const { session } = this.#znode;
-      // Do not wait for the delete if the lock is lost: the ensemble is probably unreachable, and
-      // the caller needs to learn of the loss promptly.
-      const waitMs = this.isHeld
-        ? session.client.sessionTimeoutMs * SESSION_TIMING.library.lease
-        : 0;
-      this.lose('released');
-      lingering.get(session)?.delete(this);
-      this.releasing = awaitBriefly(
-        this.#connection.env,
-        deleteOwn(this.#connection, this.#znode),
-        waitMs,
-      );
-    }
-    return this.releasing;
+    this.#connection.holders.delete(this.#holder);
+    return this.deleteZnode();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -176,7 +170,30 @@ export class HeldLock implements Lock {
     return { path: this.path, token: this.token };
   }
 
+  private deleteZnode(): Promise<void> {
+    if (this.releasing === undefined) {
+      const { session } = this.#znode;
+      session.lease.expireIfDue();
+      // Do not wait for the delete if the lock is lost: the ensemble is probably unreachable, and
+      // the caller needs to learn of the loss promptly.
+      const waitMs =
+        this.loss === undefined
+          ? session.client.sessionTimeoutMs * SESSION_TIMING.library.lease
+          : 0;
+      this.lose('released');
+      lingering.get(session)?.delete(this);
+      this.releasing = awaitBriefly(
+        this.#connection.env,
+        deleteOwn(this.#connection, this.#znode),
+        waitMs,
+      );
+    }
+    return this.releasing;
+  }
+
   private observe(): void {
+    const holder = this.#holder;
+    if (holder.isLost && holder.root !== undefined) this.#connection.holders.delete(holder);
     if (this.isObserved) return;
     this.isObserved = true;
     if (this.inDoubtAtMs !== undefined) this.releaseAfterGrace();
@@ -185,7 +202,7 @@ export class HeldLock implements Lock {
   private releaseAfterGrace(startMs = this.#connection.env.nowMs()): void {
     const graceMs = this.session.client.sessionTimeoutMs * SESSION_TIMING.library.holderGrace;
     const waitMs = startMs + graceMs - this.#connection.env.nowMs();
-    const release = () => void this.release().catch((error) => this.#connection.report(error));
+    const release = () => void this.deleteZnode().catch((error) => this.#connection.report(error));
     // A timer can fire up to a millisecond early.
     if (waitMs > 0) this.#connection.env.after(Math.ceil(waitMs) + 1, release, 'background');
     else release();
@@ -202,6 +219,7 @@ export class HeldLock implements Lock {
     const cause = reason === 'closed' ? this.#connection.failure?.detail : undefined;
     const detail = LOSS_DETAILS[reason] + (cause === undefined ? '' : `: ${cause}`);
     this.loss = new PicketError('LockLost', { path: this.path, reason, detail });
+    this.#holder.isLost = true;
     for (const cleanup of this.cleanups.splice(0)) cleanup();
     this.controller.abort(this.loss);
   }

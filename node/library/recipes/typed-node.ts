@@ -69,7 +69,7 @@ export class CodecNode<T> implements TypedNode<T> {
 
   async set(value: T, options: VersionOptions & AclOptions = {}): Promise<Stat> {
     checkOptions(options, { ...ACL_RULES, ...VERSION_ONLY_RULES });
-    const deadline = this.#connection.deadline(options);
+    const deadline = this.#connection.writeDeadline(options);
     const data = encode(this.path, value, this.codec);
     const { version = -1 } = options;
     return await this.#connection.series(deadline, async () => {
@@ -94,7 +94,7 @@ export class CodecNode<T> implements TypedNode<T> {
   ): Promise<Entry<T>> {
     check('change', change, FUNCTION);
     checkOptions(options, ACL_RULES);
-    const deadline = this.#connection.deadline(options);
+    const deadline = this.#connection.writeDeadline(options);
     const { env } = this.#connection;
     const apply = async (leave: () => void): Promise<Entry<T>> => {
       for (let attempt = 1; ; attempt += 1) {
