@@ -1,5 +1,6 @@
 /** Options for the `ZooKeeperClient` constructor and for its `create` method. */
 import type { AclList } from '../core/tree/acl/acl.ts';
+import type { AbandonedSession } from './abandoned-session.ts';
 import type { EarlyFailoverOptions } from './early-failover.ts';
 import type { Environment } from './environment.ts';
 import type { UserPassword } from './login.ts';
@@ -31,6 +32,8 @@ export interface ZooKeeperClientOptions {
    * default only a server can expire it, so a session survives an outage of the whole ensemble.
    */
   readonly expiresWithoutContact?: boolean;
+  /** An earlier client's `abandoned`. It is closed before this client opens its session. */
+  readonly abandoned?: AbandonedSession | undefined;
   /** Rejects larger requests with BadArguments. A server would close the connection instead. */
   readonly requestBytesMax?: number;
   /** How often an idle connection pings within one session timeout. Default: 3. */

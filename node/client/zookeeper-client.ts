@@ -41,6 +41,7 @@ import {
   type NodeAcl,
   type NodeChildren,
 } from '../jute/reply-decoder.ts';
+import type { AbandonedSession } from './abandoned-session.ts';
 import { ClientCalls, checkPath, type Defer, type Watch } from './client-calls.ts';
 import { hasCode, MultiError, ZooKeeperError } from './client-error.ts';
 import {
@@ -109,6 +110,7 @@ export class ZooKeeperClient {
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.canBeReadOnly ?? false,
       expiresWithoutContact: options.expiresWithoutContact ?? false,
+      abandoned: options.abandoned,
       requestBytesMax: options.requestBytesMax ?? Number.POSITIVE_INFINITY,
       pingsPerTimeout: options.pingsPerTimeout ?? 1 / SESSION_TIMING.client.ping,
       earlyFailover: options.earlyFailover,
@@ -136,6 +138,11 @@ export class ZooKeeperClient {
   /** The session id, or 0 before the first handshake. */
   get sessionId(): bigint {
     return this.session.sessionId.toBigInt();
+  }
+
+  /** The session that was given up without contact, and that the ensemble may still have. */
+  get abandoned(): AbandonedSession | undefined {
+    return this.session.abandoned;
   }
 
   get isBusy(): boolean {

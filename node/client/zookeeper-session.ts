@@ -23,6 +23,7 @@ import { decodeReplyHeader } from '../jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../jute/requests.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
+import { AbandonedSession } from './abandoned-session.ts';
 import { LoginError, LoginRequiredError, TlsError, ZooKeeperError } from './client-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import { type EarlyFailoverOptions, SilenceMonitor } from './early-failover.ts';
@@ -32,7 +33,7 @@ import { InterruptedWrites, type SentCall } from './interrupted-writes.ts';
 import { LoginRefusals } from './login-refusals.ts';
 import { MemberWatch } from './member-watch.ts';
 import { isReadWrite, ReadWriteSearch } from './read-write-search.ts';
-import { ServerConnection } from './server-connection.ts';
+import { type ConnectionEvents, ServerConnection } from './server-connection.ts';
 import type { ServerList } from './server-list.ts';
 import type { Dial } from './transport.ts';
 
@@ -61,6 +62,7 @@ export interface SessionOptions {
   readonly sessionTimeoutMs: number;
   readonly canBeReadOnly: boolean;
   readonly expiresWithoutContact: boolean;
+  readonly abandoned: AbandonedSession | undefined;
   readonly requestBytesMax: number;
   readonly pingsPerTimeout: number;
   readonly earlyFailover: EarlyFailoverOptions | undefined;
@@ -95,6 +97,8 @@ export const RENEWAL: Request = { type: OpCode.sync, path: SYNC_PROBE_PATH };
 const CALLS_MAX = 10_000;
 const LENGTH_PREFIX_BYTES = 4;
 const XID_MAX = 0x7fffffff;
+/** Far from the xids that an abandoned session has used, by which servers recognize its writes. */
+const CLOSE_XID = XID_MAX;
 /**
  * Minimum connection attempts per session timeout. A server that is starting may accept a
  * connection and never respond, so one attempt must not use up the whole timeout.
@@ -114,6 +118,7 @@ export class ZooKeeperSession {
   /** Why the client cannot connect: a LoginError, or a TlsError if no server was ever reached. */
   failure: ZooKeeperError | undefined;
   isReplaying = false;
+  abandoned: AbandonedSession | undefined;
   /** What the current connection's server has last announced. */
   private canReplay = false;
   private readonly interrupted = new InterruptedWrites();
@@ -153,6 +158,8 @@ export class ZooKeeperSession {
   private readonly tlsFailures = new Map<string, TlsError>();
   /** The server of the last handshake. */
   private lastHost: HostPort | undefined;
+  /** The server of the next attempt has just shown that it is not read-only. */
+  private isNextWritable = false;
   private refusals: LoginRefusals | undefined;
   private closing: Promise<void> | undefined;
   /** Set while `close` waits for a connection. */
@@ -160,6 +167,7 @@ export class ZooKeeperSession {
 
   constructor(options: SessionOptions) {
     this.options = options;
+    this.abandoned = options.abandoned;
     const { serverList: servers, dial, env, earlyFailover } = options;
     this.env = env;
     const rotation = new HostRotation(servers?.ordered() ?? options.hosts, env.random);
@@ -345,11 +353,18 @@ export class ZooKeeperSession {
 
   private dial(): void {
     const { host, delayMs } = this.rotation.next();
+    if (this.abandoned?.handshakesLeft === 0) this.abandoned = undefined;
+    // A read-only server would refuse the abandoned session, and never be asked for a new one.
+    const abandoned =
+      this.options.canBeReadOnly && !this.isNextWritable ? undefined : this.abandoned;
+    this.isNextWritable = false;
+    const resumed = this.hasRealSession ? { id: this.id, password: this.password } : abandoned;
+    const graceMs = (abandoned?.keptUntilMs ?? Number.NEGATIVE_INFINITY) - this.env.nowMs();
     const { hosts, pingsPerTimeout } = this.options;
     const knownServerCount = Math.min(this.rotation.hosts.length, LEARNED_ATTEMPTS_MAX);
     const attempts = Math.max(ATTEMPTS_MIN, hosts.length, knownServerCount);
-    this.cancelDial = this.env.after(delayMs, () => {
-      const connection = new ServerConnection(
+    this.cancelDial = this.env.after(Math.max(delayMs, graceMs + 1), () => {
+      const connection: ServerConnection = new ServerConnection(
         this.options.dial,
         host,
         {
@@ -364,8 +379,8 @@ export class ZooKeeperSession {
           protocolVersion: 0,
           lastZxidSeen: this.lastZxidSeen,
           timeoutMs: this.options.sessionTimeoutMs,
-          session: this.hasRealSession ? this.id : NO_SESSION,
-          password: this.hasRealSession ? this.password : new Uint8Array(PASSWORD_BYTES),
+          session: resumed?.id ?? NO_SESSION,
+          password: resumed?.password ?? new Uint8Array(PASSWORD_BYTES),
           readOnly: this.options.canBeReadOnly,
           hasReadOnly: true,
           wantsReplay: this.options.onReplayed !== undefined,
@@ -374,16 +389,43 @@ export class ZooKeeperSession {
           onHandshake: (response) => this.onHandshake(host, response),
           onFrame: (frame) => this.onFrame(frame),
           onEnd: (reason) => this.onEnd(connection, reason),
+          ...(abandoned && this.eventsToClose(abandoned, host)),
         },
       );
       this.connection = connection;
     });
   }
 
+  /** For a connection that only closes the session. The client then dials the same server again. */
+  private eventsToClose(abandoned: AbandonedSession, host: HostPort): Partial<ConnectionEvents> {
+    const onClosed = (): void => {
+      this.abandoned = undefined;
+      this.switchServer(host);
+    };
+    return {
+      onHandshake: ({ timeoutMs }) => {
+        if (timeoutMs <= 0) return onClosed();
+        abandoned.handshakesLeft -= 1;
+        // A server may require a login for any request.
+        for (const { request } of this.auths) this.sendFrame(Xid.auth, request);
+        this.sendFrame(CLOSE_XID, { type: OpCode.closeSession });
+      },
+      onFrame: (frame) => {
+        if (decodeReplyHeader(new JuteReader(frame)).xid === CLOSE_XID) onClosed();
+      },
+    };
+  }
+
   private onHandshake(host: HostPort, response: ConnectResponse): void {
     if (response.timeoutMs <= 0) {
       this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired);
       return;
+    }
+    if (this.abandoned !== undefined && !response.readOnly) {
+      // The session that was just granted is empty, and can be left to expire.
+      this.abandoned.handshakesLeft -= 1;
+      this.isNextWritable = true;
+      return this.switchServer(host);
     }
     this.cancelExpiry?.();
     this.failure = undefined;
@@ -486,9 +528,10 @@ export class ZooKeeperSession {
     if (wasConnected && this.options.expiresWithoutContact) {
       const expiresAtMs =
         connection.receivedAtMs + this.grantedTimeoutMs * SESSION_TIMING.client.giveUp;
-      this.cancelExpiry = this.env.after(Math.max(0, expiresAtMs - this.env.nowMs()), () =>
-        this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired),
-      );
+      this.cancelExpiry = this.env.after(Math.max(0, expiresAtMs - this.env.nowMs()), () => {
+        if (this.hasRealSession) this.abandoned = new AbandonedSession(this.id, this.password);
+        this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired);
+      });
     }
     if (wasConnected) return this.options.onEvent('Disconnected');
     if (reason === FOUND_BETTER_SERVER) return;

@@ -224,10 +224,13 @@ export class Connection {
     await client.close(CLOSE_RECONNECT_MS);
   }
 
-  private openSession(): Session {
+  private openSession(previous?: Session): Session {
     const { options } = this;
+    const abandoned = previous?.client.abandoned;
+    if (previous && abandoned) abandoned.keptUntilMs = previous.lease.graceEndMs;
     const session = new Session({
       connectString: this.servers,
+      abandoned,
       dial: this.dial,
       env: this.env,
       serverList: options.learnServers === false ? undefined : this.serverList,
@@ -262,7 +265,7 @@ export class Connection {
     if (event === 'Disconnected') this.isLoginRepeated = true;
     if (event === 'Expired') {
       const expired = this.session;
-      this.session = this.openSession();
+      this.session = this.openSession(expired);
       expired.end('expired');
     }
     if (this.session.isConnected) {

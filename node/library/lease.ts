@@ -24,6 +24,7 @@ export class Lease {
   private readonly env: Environment;
   private readonly holders = new Set<() => void>();
   private confirmedAtMs = Number.NEGATIVE_INFINITY;
+  private expiredAtMs = Number.NEGATIVE_INFINITY;
   private suspendedMs: number;
   /** When a suspension of the machine was last noticed. Earlier send times are unreliable. */
   private wokeAtMs = Number.NEGATIVE_INFINITY;
@@ -49,6 +50,12 @@ export class Lease {
     return this.remainingMs > this.client.sessionTimeoutMs * TIMING.freshLease;
   }
 
+  /** When the holders must have stopped, if any that remain are told of their loss now. */
+  get graceEndMs(): number {
+    const toldAtMs = this.holders.size > 0 ? this.env.nowMs() : this.expiredAtMs;
+    return toldAtMs + this.client.sessionTimeoutMs * TIMING.holderGrace;
+  }
+
   /** Renews the lease until the returned function is called. Calls `onExpired` if it runs out. */
   hold(onExpired: () => void): () => void {
     this.holders.add(onExpired);
@@ -66,6 +73,7 @@ export class Lease {
 
   expireIfDue(): void {
     if (this.remainingMs > 0) return;
+    if (this.holders.size > 0) this.expiredAtMs = this.env.nowMs();
     for (const onExpired of this.holders) onExpired();
   }
 

@@ -151,6 +151,18 @@ export const CONNECTION_CASES: Cases = {
     assert.notEqual(zk.sessionId, null);
   },
 
+  async 'closes a session that it has given up'({ openLinked, zk: other }) {
+    const login = { user: 'ana', password: 'secret' };
+    const [zk, link] = await openLinked({ sessionTimeoutMs: 4_000, login });
+    await zk.create('/e', '', { ephemeral: true });
+    // The client's pings renew the session, but it hears nothing.
+    const deliver = link.hold('all');
+    await eventually('the local expiry', () => zk.sessionId === null);
+    deliver();
+    await zk.create('/e', '', { ephemeral: true });
+    assert.equal((await other.stat('/e', { sync: true }))?.ephemeralOwner, zk.sessionId);
+  },
+
   async 'says why it cannot connect'() {
     const servers = `127.0.0.1:${await claimPorts(1)}`;
     await fails(connect(servers, { timeoutMs: 2_000 }), 'Timeout', { detail: /ECONNREFUSED/ });
