@@ -145,6 +145,11 @@ export interface AclOptions extends CallOptions {
   readonly acl?: Acl | undefined;
 }
 
+export interface UpdateOptions extends AclOptions {
+  /** Fail with LockLost, without writing, if this lock's znode no longer exists. */
+  readonly guard?: Pick<Lock, 'path'> | undefined;
+}
+
 export interface RecipeOptions extends AclOptions {
   /**
    * Create missing ancestors as containers, like the recipe's path itself. Each is then deleted,
@@ -215,7 +220,10 @@ export interface TypedNode<T> {
   /** Without `version`, creates the znode and its ancestors if necessary. */
   set(value: T, options?: VersionOptions & AclOptions): Promise<Stat>;
   /** Atomic read-modify-write. `change` runs again if another client wrote in between. */
-  update(change: (value: T | undefined) => T | Promise<T>, options?: AclOptions): Promise<Entry<T>>;
+  update(
+    change: (value: T | undefined) => T | Promise<T>,
+    options?: UpdateOptions,
+  ): Promise<Entry<T>>;
   /** Yields the current state, then each later one. */
   watch(options?: ValueWatchOptions): Stream<Entry<T> | null>;
 }

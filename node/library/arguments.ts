@@ -32,6 +32,13 @@ export const CALL_RULES: Rules = {
 };
 export const READ_RULES: Rules = { ...CALL_RULES, sync: BOOLEAN };
 export const ACL_RULES: Rules = { ...CALL_RULES, acl: ARRAY };
+export const UPDATE_RULES: Rules = {
+  ...ACL_RULES,
+  guard: [
+    'a lock, as lock, lead or semaphore passes it to its callback or resolves to it',
+    (value) => typeof Object(value).path === 'string' && !pathProblem(Object(value).path),
+  ],
+};
 export const RECIPE_RULES: Rules = { ...ACL_RULES, containerAncestors: BOOLEAN };
 export const CONNECT_RULES: Rules = {
   ...ACL_RULES,

@@ -47,6 +47,7 @@ import {
 } from './recipes/locks.ts';
 import { EphemeralRegistration } from './recipes/registration.ts';
 import { CodecNode } from './recipes/typed-node.ts';
+import { UpdateTurns } from './recipes/update-turns.ts';
 import {
   KIND_RULES,
   toAcl,
@@ -77,6 +78,7 @@ export class LibraryClient implements api.Client {
   readonly #connection: Connection;
   readonly #watches: Watches;
   readonly #updates = new PathQueue();
+  readonly #turns = new UpdateTurns();
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -251,7 +253,7 @@ export class LibraryClient implements api.Client {
   node(path: string): api.TypedNode<string>;
   node<T>(path: string, codec: api.Codec<T>): api.TypedNode<T>;
   node(path: string, codec: api.Codec<unknown> = text): api.TypedNode<unknown> {
-    return new CodecNode(this.#watches, this.#updates, path, codec);
+    return new CodecNode(this.#watches, this.#updates, this.#turns, path, codec);
   }
 
   watchChildren(path: string, options?: api.StreamOptions): api.Stream<string[]> {

@@ -6,6 +6,7 @@ import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { CreateMode, isEphemeralMode, isSequentialMode } from '../core/request/requests.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
 import { childPath, nameOf, parentOf } from '../core/tree/path.ts';
+import type { CreatedNode } from '../jute/reply-decoder.ts';
 import type { Created } from './api.ts';
 import { badArguments } from './arguments.ts';
 import { Connection } from './connection.ts';
@@ -33,6 +34,8 @@ export interface NewZnode {
   readonly isContender?: boolean;
   /** If set, fails with SessionExpired instead of using a later session. */
   readonly session?: Session | undefined;
+  /** Replaces the plain create request. */
+  readonly send?: ((client: ZooKeeperClient, acl: AclList) => Promise<CreatedNode>) | undefined;
 }
 
 export interface CreatedInSession extends Created {
@@ -172,7 +175,8 @@ async function createOnce(
   const send = async (client: ZooKeeperClient, session: Session): Promise<CreatedInSession> => {
     sendingSession = session;
     const sentAtMs = client.env.nowMs();
-    const created = await client.create2(path, data, { flags, acl, ttlMs });
+    const created = await (znode.send?.(client, acl) ??
+      client.create2(path, data, { flags, acl, ttlMs }));
     session.lease.confirmWrite(sentAtMs);
     return { path: created.path, stat: toStat(created.stat), session };
   };

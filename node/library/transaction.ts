@@ -1,8 +1,11 @@
 /** Builds and commits a multi. */
+import { MultiError } from '../client/client-error.ts';
 import { createRequest } from '../client/create-request.ts';
+import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { MultiOp } from '../core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
+import type { Stat as WireStat } from '../core/tree/stat.ts';
 import type { CallOptions, Data, Lock, Stat, Transaction, ZnodeKind } from './api.ts';
 import {
   badArguments,
@@ -36,10 +39,7 @@ export class TransactionBuilder implements Transaction {
 
   guard(lock: Pick<Lock, 'path'>): this {
     check('lock', lock, OBJECT);
-    if (lock instanceof HeldLock && lock.chroot !== this.#connection.chroot) {
-      const detail = 'the lock belongs to a client with another chroot; use that client';
-      throw badArguments(detail, lock.path);
-    }
+    checkChroot(this.#connection, lock);
     this.check(lock.path);
     this.guardIndexes.add(this.ops.length - 1);
     return this;
@@ -102,6 +102,32 @@ export class TransactionBuilder implements Transaction {
         reason: 'deleted',
       });
     }
+  }
+}
+
+export function checkChroot({ chroot }: Connection, lock: Pick<Lock, 'path'>): void {
+  if (!(lock instanceof HeldLock) || lock.chroot === chroot) return;
+  throw badArguments(
+    'the lock belongs to a client with another chroot; use that client',
+    lock.path,
+  );
+}
+
+/** Sends `ops` if the lock's znode exists. The last one must be a set, whose stat is the result. */
+export async function sendGuarded(
+  client: ZooKeeperClient,
+  { path }: Pick<Lock, 'path'>,
+  ...ops: MultiOp[]
+): Promise<WireStat> {
+  try {
+    const stat = (await client.multi([{ type: OpCode.check, path, version: -1 }, ...ops])).at(
+      -1,
+    )?.stat;
+    if (stat) return stat;
+    throw new PicketError('ServerError', { outcome: 'unknown', detail: 'the reply has no stat' });
+  } catch (error) {
+    const isLost = error instanceof MultiError && error.index === 0 && error.name === 'NoNode';
+    throw isLost ? new PicketError('LockLost', { path, reason: 'deleted' }) : error;
   }
 }
 

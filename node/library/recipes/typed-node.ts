@@ -1,7 +1,9 @@
 /** A znode with a codec: upsert, atomic update and a stream of its values. */
 
+import { createRequest } from '../../client/create-request.ts';
 import { delay } from '../../client/environment.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode } from '../../core/request/requests.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import type {
@@ -12,6 +14,7 @@ import type {
   Stat,
   Stream,
   TypedNode,
+  UpdateOptions,
   ValueWatchOptions,
   VersionOptions,
   Znode,
@@ -24,6 +27,7 @@ import {
   FUNCTION,
   READ_RULES,
   STREAM_RULES,
+  UPDATE_RULES,
   VERSION_ONLY_RULES,
 } from '../arguments.ts';
 import type { Connection } from '../connection.ts';
@@ -35,7 +39,9 @@ import type { PathQueue } from '../path-queue.ts';
 import { needsReaderCheck, ReaderCheck } from '../readers.ts';
 import { afterSync, readZnode } from '../reads.ts';
 import { decode, encode, isSameWrite, toStat, toWireAcl } from '../records.ts';
+import { checkChroot, sendGuarded } from '../transaction.ts';
 import type { Watches } from '../watches.ts';
+import { KNOCK, type UpdateTurns } from './update-turns.ts';
 
 /** How long a `change` holds up later updates, logins and `close`. It may be awaiting one. */
 const CHANGE_WAIT_MS = 1_000;
@@ -47,9 +53,16 @@ export class CodecNode<T> implements TypedNode<T> {
   readonly #connection: Connection;
   /** Shared by a client's typed znodes. */
   readonly #updates: PathQueue;
+  readonly #turns: UpdateTurns;
   private readonly codec: Codec<T>;
 
-  constructor(watches: Watches, updates: PathQueue, path: string, codec: Codec<T>) {
+  constructor(
+    watches: Watches,
+    updates: PathQueue,
+    turns: UpdateTurns,
+    path: string,
+    codec: Codec<T>,
+  ) {
     checkPath(path);
     check('codec', codec, [
       'text, bytes, json() or an object with encode and decode',
@@ -59,6 +72,7 @@ export class CodecNode<T> implements TypedNode<T> {
     this.#watches = watches;
     this.#connection = watches.connection;
     this.#updates = updates;
+    this.#turns = turns;
     this.codec = codec;
   }
 
@@ -90,14 +104,20 @@ export class CodecNode<T> implements TypedNode<T> {
 
   async update(
     change: (value: T | undefined) => T | Promise<T>,
-    options: AclOptions = {},
+    options: UpdateOptions = {},
   ): Promise<Entry<T>> {
     check('change', change, FUNCTION);
-    checkOptions(options, ACL_RULES);
-    const deadline = this.#connection.writeDeadline(options);
+    checkOptions(options, UPDATE_RULES);
+    const { guard } = options;
+    if (guard) checkChroot(this.#connection, guard);
+    const deadline = guard
+      ? this.#connection.deadline(options)
+      : this.#connection.writeDeadline(options);
     const { env } = this.#connection;
     const apply = async (leave: () => void): Promise<Entry<T>> => {
-      for (let attempt = 1; ; attempt += 1) {
+      const onWin = await this.#turns.wait(this.path, deadline);
+      let knockAtMs = env.nowMs() + KNOCK.intervalMs;
+      for (let hasLost = false; ; hasLost = true) {
         const old = await this.read(deadline);
         const cancelLeave = env.after(CHANGE_WAIT_MS, leave);
         let value: T;
@@ -109,8 +129,20 @@ export class CodecNode<T> implements TypedNode<T> {
         const data = encode(this.path, value, this.codec);
         const startMs = env.nowMs();
         const stat = await this.replace(old, data, options, deadline);
-        if (stat !== null) return { value, stat };
-        const backoffMs = Math.min((env.nowMs() - startMs) * 2 ** attempt, BACKOFF_MS_MAX);
+        const attemptMs = env.nowMs() - startMs;
+        if (stat !== null) {
+          onWin(stat, attemptMs, hasLost);
+          return { value, stat };
+        }
+        if (env.nowMs() >= knockAtMs) {
+          await this.#connection.read(this.path, deadline, (_, { lease }) =>
+            Promise.all(Array.from({ length: KNOCK.zxids }, () => lease.fence())),
+          );
+          knockAtMs = env.nowMs() + KNOCK.intervalMs;
+          continue;
+        }
+        // The backoff does not grow, or the update that has waited longest would try least often.
+        const backoffMs = Math.min(attemptMs, BACKOFF_MS_MAX);
         await until(deadline, delay(env, env.random() * backoffMs), this.path);
       }
     };
@@ -146,7 +178,7 @@ export class CodecNode<T> implements TypedNode<T> {
   private async replace(
     old: Znode | null,
     data: Uint8Array,
-    options: AclOptions,
+    options: UpdateOptions,
     deadline: Deadline,
   ): Promise<Stat | null> {
     const { path } = this;
@@ -165,7 +197,7 @@ export class CodecNode<T> implements TypedNode<T> {
         ]);
       const [latest] = await connection.read(path, deadline, read, session);
       if (latest?.mzxid !== old.stat.mzxid || latest.mtime !== old.stat.mtime) return null;
-      stat = await this.write(data, old.stat.version, deadline);
+      stat = await this.write(data, old.stat.version, deadline, undefined, options.guard);
     } catch (error) {
       // Do not retry after a lost reply. If the write succeeded, it would look like another
       // client's write, and the change would be applied twice.
@@ -209,13 +241,21 @@ export class CodecNode<T> implements TypedNode<T> {
     version: number,
     deadline: Deadline,
     readers?: AclList,
+    guard?: UpdateOptions['guard'],
   ): Promise<Stat> {
     const { path } = this;
-    const send = (client: ZooKeeperClient) => client.setData(path, data, version);
+    const send = (client: ZooKeeperClient) =>
+      guard
+        ? sendGuarded(client, guard, { type: OpCode.setData, path, data, version })
+        : client.setData(path, data, version);
     return toStat(await this.#connection.write(path, deadline, send, undefined, { readers }));
   }
 
-  private async create(data: Uint8Array, options: AclOptions, deadline: Deadline): Promise<Stat> {
+  private async create(
+    data: Uint8Array,
+    { acl, guard }: UpdateOptions,
+    deadline: Deadline,
+  ): Promise<Stat> {
     const { path } = this;
     const connection = this.#connection;
     const flags = CreateMode.persistent;
@@ -224,7 +264,15 @@ export class CodecNode<T> implements TypedNode<T> {
       data,
       flags,
       parents: plainParents,
-      acl: connection.aclOrDefault(options.acl),
+      acl: connection.aclOrDefault(acl),
+      // In a multi, ZooKeeper returns a stat only for a set.
+      send:
+        guard &&
+        (async (client: ZooKeeperClient, acl: AclList) => {
+          const create = createRequest(OpCode.create, path, '', { acl });
+          const set = { type: OpCode.setData, path, data, version: -1 };
+          return { path, stat: await sendGuarded(client, guard, create, set) };
+        }),
     };
     return (await createZnode(connection, znode, deadline)).stat;
   }

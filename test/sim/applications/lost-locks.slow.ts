@@ -64,6 +64,7 @@ test('a callback that outlives its session cannot write', () =>
       await stage.advance(20_000);
       await assertRefused(zk);
       await assert.rejects(zk.transaction().guard(lock).commit(), { code: 'LockLost' });
+      await assert.rejects(zk.node('/data').update(String, { guard: lock }), { code: 'LockLost' });
       await zk.join('/group', 'late');
       assert.deepEqual(await zk.children('/group'), ['early', 'late']);
       await (await zk.lock('/other')).release();

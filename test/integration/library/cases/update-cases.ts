@@ -258,6 +258,25 @@ export const UPDATE_CASES: Cases = {
     await fails(zk.get('/me'), 'NoAuth');
   },
 
+  async 'guards an update with a lock'({ zk, open }) {
+    const guard = await zk.lock('/l');
+    const append = (path: string) => zk.node(path).update((old = '') => `${old}+`, { guard });
+    await append('/a/b');
+    const { value, stat } = await append('/a/b');
+    assert.deepEqual([value, stat], ['++', await zk.stat('/a/b')]);
+    const overtaken = zk.node('/a/b').update(() => zk.delete(guard.path).then(String), { guard });
+    const lost = { path: guard.path, reason: 'deleted', outcome: 'not-done' };
+    for (const update of [overtaken, () => append('/c/d')]) await fails(update, 'LockLost', lost);
+    assert.deepEqual([(await zk.get('/a/b'))?.text(), await zk.stat('/c')], ['++', null]);
+
+    for (const wrong of [null, '/l', {}, { path: 'l' }, Promise.resolve(guard)]) {
+      const update = zk.node('/a').update(String, { guard: wrong as never });
+      await fails(update, 'BadArguments', { detail: /^guard must be a lock/ });
+    }
+    const inner = (await open({}, '/inner')).node('/a');
+    await fails(inner.update(String, { guard }), 'BadArguments', { detail: /another chroot/ });
+  },
+
   async 'starts an update again if the znode is recreated'({ zk, open }) {
     await zk.create('/v', 'old');
     const other = await open();

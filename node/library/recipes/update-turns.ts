@@ -1,0 +1,72 @@
+/**
+ * Shares a znode among the clients that update it. The one nearest to the leader wins every race, so
+ * the others get a turn only if it rests after a win. Versions tell it how many rivals have written.
+ * A rival that never wins can only *knock*: use up zxids, which leaves a gap between the winner's.
+ */
+import { delay } from '../../client/environment.ts';
+import type { Stat } from '../api.ts';
+import { type Deadline, until } from '../deadline.ts';
+
+/** An update that keeps losing knocks this often, with this many empty writes in one flush. */
+export const KNOCK = { intervalMs: 300, zxids: 8 };
+const PATHS_MAX = 1_000;
+/** A znode is uncontended after this many wins in a row. */
+const STREAK_MAX = 12;
+const RIVALS_MAX = 12;
+const REST_MS_MAX = 800;
+/** When a second of the leader's clock begins, all winners rest together for a distant rival. */
+const COMMON_REST_MS = 200;
+/** Any busy client can seem to knock, so three in four rests for a knock are only this long. */
+const SHORT_REST_MS = 40;
+
+interface Win {
+  readonly stat: Stat;
+  readonly atMs: number;
+  readonly attemptMs: number;
+  readonly restMs: number;
+  /** The wins since the last sign of a rival. */
+  readonly streak: number;
+  /** The rest, in attempts, beyond one for each rival. It grows while no rival makes use of it. */
+  readonly slack: number;
+  /** When it last heard a knock. It answers one in each second. */
+  readonly knockSecond: number | undefined;
+}
+
+type OnWin = (stat: Stat, attemptMs: number, hasLost: boolean) => void;
+
+export class UpdateTurns {
+  /** The latest win by path, oldest first. */
+  private readonly wins = new Map<string, Win>();
+
+  /** Waits for this client's turn. Returns the function that records the successful attempt. */
+  async wait(path: string, deadline: Deadline): Promise<OnWin> {
+    const { env } = deadline;
+    const last = this.wins.get(path);
+    const idleMs = env.nowMs() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
+    const waitMs = Math.min((last?.restMs ?? 0) - idleMs, (deadline.atMs - env.nowMs()) / 4);
+    if (waitMs > 0) await until(deadline, delay(env, waitMs), path);
+    return (stat, attemptMs, hasLost) => {
+      // A program that pauses between its updates leaves room by itself.
+      const before = last !== undefined && idleMs < last.attemptMs / 2 ? last.stat : stat;
+      const rivals = Math.max(0, stat.version - before.version - 1);
+      const streak = hasLost || rivals > 0 ? 0 : (last?.streak ?? STREAK_MAX) + 1;
+      const isContended = streak < STREAK_MAX;
+      const slack = isContended ? Math.max(1, (last?.slack ?? 1) + (streak > 0 ? 1 : -0.2)) : 1;
+      const turnsMs = (Math.min(rivals, RIVALS_MAX) + slack) * attemptMs * (0.5 + env.random());
+      let restMs = isContended ? Math.min(turnsMs, REST_MS_MAX) : 0;
+      const second = secondOf(stat);
+      const isKnock = stat.mzxid - before.mzxid > KNOCK.zxids / 2 && second !== last?.knockSecond;
+      const knockSecond = isKnock ? second : last?.knockSecond;
+      if (isContended ? second !== secondOf(before) : isKnock)
+        restMs += isContended || second % 4 === 0 ? COMMON_REST_MS : SHORT_REST_MS;
+      const atMs = env.nowMs();
+      this.wins.delete(path);
+      this.wins.set(path, { stat, atMs, attemptMs, restMs, streak, slack, knockSecond });
+      if (this.wins.size > PATHS_MAX) this.wins.delete(this.wins.keys().next().value ?? path);
+    };
+  }
+}
+
+function secondOf({ mtime }: Stat): number {
+  return Math.floor(mtime / 1000);
+}
