@@ -117,7 +117,7 @@ export class CodecNode<T> implements TypedNode<T> {
     const apply = async (leave: () => void): Promise<Entry<T>> => {
       const onWin = await this.#turns.wait(this.path, deadline);
       let knockAtMs = env.nowMs() + KNOCK.intervalMs;
-      for (let hasLost = false; ; hasLost = true) {
+      for (let attempt = 1; ; attempt += 1) {
         const old = await this.read(deadline);
         const cancelLeave = env.after(CHANGE_WAIT_MS, leave);
         let value: T;
@@ -131,10 +131,10 @@ export class CodecNode<T> implements TypedNode<T> {
         const stat = await this.replace(old, data, options, deadline);
         const attemptMs = env.nowMs() - startMs;
         if (stat !== null) {
-          onWin(stat, attemptMs, hasLost);
+          onWin(stat, attemptMs, attempt > 1);
           return { value, stat };
         }
-        if (env.nowMs() >= knockAtMs) {
+        if (attempt % KNOCK.attempts === 0 && env.nowMs() >= knockAtMs) {
           await this.#connection.read(this.path, deadline, (_, { lease }) =>
             Promise.all(Array.from({ length: KNOCK.zxids }, () => lease.fence())),
           );

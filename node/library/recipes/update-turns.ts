@@ -7,8 +7,8 @@ import { delay } from '../../client/environment.ts';
 import type { Stat } from '../api.ts';
 import { type Deadline, until } from '../deadline.ts';
 
-/** An update that keeps losing knocks this often, with this many empty writes in one flush. */
-export const KNOCK = { intervalMs: 300, zxids: 8 };
+/** A knock needs this much time and this many lost attempts. Its empty writes share a flush. */
+export const KNOCK = { intervalMs: 300, attempts: 4, zxids: 8 };
 const PATHS_MAX = 1_000;
 /** A znode is uncontended after this many wins in a row. */
 const STREAK_MAX = 12;
