@@ -1,6 +1,6 @@
 /**
- * A session that its client has given up. It may live on, because a new leader restarts its timeout,
- * and its ephemerals would then block that client. The next session closes it before it begins.
+ * A session that its client has given up. It may live on, because a new leader restarts its
+ * timeout, and its ephemerals would then block that client. The next session closes it first.
  */
 import type { SessionId } from '../core/session-id.ts';
 

@@ -45,7 +45,7 @@ import { KNOCK, type UpdateTurns } from './update-turns.ts';
 
 /** How long a `change` holds up later updates, logins and `close`. It may be awaiting one. */
 const CHANGE_WAIT_MS = 1_000;
-const BACKOFF_MS_MAX = 250;
+const BACKOFF_MS_MAX = 400;
 
 export class CodecNode<T> implements TypedNode<T> {
   readonly path: string;
@@ -141,8 +141,8 @@ export class CodecNode<T> implements TypedNode<T> {
           knockAtMs = env.nowMs() + KNOCK.intervalMs;
           continue;
         }
-        // The backoff does not grow, or the update that has waited longest would try least often.
-        const backoffMs = Math.min(attemptMs, BACKOFF_MS_MAX);
+        // It stops growing early, or the update that has waited longest would try least often.
+        const backoffMs = Math.min(attemptMs * Math.min(attempt + 1, 3), BACKOFF_MS_MAX);
         await until(deadline, delay(env, env.random() * backoffMs), this.path);
       }
     };

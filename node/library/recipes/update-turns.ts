@@ -1,7 +1,8 @@
 /**
- * Shares a znode among the clients that update it. The one nearest to the leader wins every race, so
- * the others get a turn only if it rests after a win. Versions tell it how many rivals have written.
- * A rival that never wins can only *knock*: use up zxids, which leaves a gap between the winner's.
+ * Shares a znode among the clients that update it. The one nearest to the leader wins every race,
+ * so the others get a turn only if it rests after a win. Versions tell it how many rivals have
+ * written. A rival that never wins can only *knock*: use up zxids, which leaves a gap between the
+ * winner's.
  */
 import { delay } from '../../client/environment.ts';
 import type { Stat } from '../api.ts';
