@@ -17,7 +17,9 @@ import { LINK_BUGS } from './link-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
 import { RECONFIG_BUGS } from './reconfig-bugs.ts';
 import { RECONNECT_BUGS } from './reconnect-bugs.ts';
+import { RENEWAL_BUGS } from './renewal-bugs.ts';
 import { REPAIR_BUGS } from './repair-bugs.ts';
+import { REPLAY_BUGS } from './replay-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
 import { SCRUB_BUGS } from './scrub-bugs.ts';
 import { SIGNAL_BUGS } from './signal-bugs.ts';
@@ -39,6 +41,8 @@ export const BUGS: readonly Bug[] = [
   ...SIGNAL_BUGS,
   ...REQUEST_BUGS,
   ...SYNC_REQUEST_BUGS,
+  ...RENEWAL_BUGS,
+  ...REPLAY_BUGS,
   ...DIVERGENCE_BUGS,
   ...AMNESIA_BUGS,
   ...LINK_BUGS,
