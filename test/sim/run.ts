@@ -221,7 +221,7 @@ class Run {
         client.start();
         this.workload.startClient(client);
       }
-      for (const application of this.applications?.all ?? []) application.start();
+      for (const application of this.applications?.programs ?? []) application.start();
       await this.runUntil(this.plan.durationMs, () => false);
       this.nemesis.end();
       this.workload.stop();

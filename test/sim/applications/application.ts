@@ -23,6 +23,10 @@ export interface Write {
   outcome?: Outcome | 'done';
   /** The zxid in its result, if that has one. */
   zxid?: number | undefined;
+  /** The session in which its application held a lock when it made the call. */
+  readonly lockSession?: string | undefined;
+  /** It was called while others were under way, and may overtake those with several requests. */
+  isUnordered?: boolean;
 }
 
 export interface Hold {
@@ -53,9 +57,9 @@ export class Application {
   service: Service | undefined;
   /** The end of the latest fault that has frozen it or cut it off. It keeps its locks until then. */
   impairedUntilMs = 0;
-  isStopping = false;
   isFinished = false;
   onConnected: (() => void) | undefined;
+  private isStopping = false;
   /** When the last write that succeeded was called. */
   private lastDoneMs = 0;
   private readonly ensemble: SimEnsemble;
@@ -63,7 +67,17 @@ export class Application {
   /** The sequential znodes that it has yet to delete. */
   private readonly items: string[] = [];
 
-  constructor(ensemble: SimEnsemble, index: number, events: ApplicationEvents) {
+  /** The session of each lock that it works under. Empty unless `writesAsHolder`. */
+  private readonly locks = new Map<Lock, string>();
+  private readonly writesAsHolder: boolean;
+
+  constructor(
+    ensemble: SimEnsemble,
+    index: number,
+    events: ApplicationEvents,
+    writesAsHolder: boolean,
+  ) {
+    this.writesAsHolder = writesAsHolder;
     this.name = `a${index + 1}`;
     this.machine = new ClientMachine(ensemble, index);
     this.ensemble = ensemble;
@@ -72,6 +86,10 @@ export class Application {
 
   start(): void {
     this.run().catch(this.onError);
+  }
+
+  stop(): void {
+    this.isStopping = true;
   }
 
   private readonly onError = (error: unknown): void => this.events.onFailure(this, error);
@@ -88,6 +106,8 @@ export class Application {
     this.client = zk;
     this.follow('status', zk.watchStatus(), (status) => {
       if (status.state === 'connected') this.onConnected?.();
+      if (status.state === 'disconnected' && this.lockSession !== undefined)
+        this.writeUnguarded(zk);
       return this.note(Object.values(status).join(' '));
     });
     const setUp = () => this.call('set', zk.node(`${DATA}/${name}`).set(''));
@@ -123,8 +143,10 @@ export class Application {
       this.events.onAcquired({ application: this, path, lock });
       const isKept = () =>
         this.isStopping ? path === ELECTION : time.nowMs < this.impairedUntilMs;
+      if (this.writesAsHolder) this.locks.set(lock, `${zk.sessionId}`);
       do await this.think(3000);
       while (!lock.signal.aborted && isKept());
+      this.locks.delete(lock);
     };
     while (path === ELECTION || !this.isStopping) {
       const isImpatient = prng.oneIn(4);
@@ -147,6 +169,17 @@ export class Application {
       await Promise.all(burst);
       await this.think(thinkMaxMs);
     }
+  }
+
+  private get lockSession(): string | undefined {
+    return [...this.locks].find(([lock]) => lock.isHeld)?.[1];
+  }
+
+  /** These wait for a connection, which may belong to the next session. */
+  private writeUnguarded(zk: Client): void {
+    const first = this.writes.length;
+    Promise.all([this.writeOne(zk, {}), this.increment(zk, {})]).catch(this.onError);
+    for (const write of this.writes.slice(first)) write.isUnordered = true;
   }
 
   private writeOne(zk: Client, options: object): Promise<void> {
@@ -199,7 +232,7 @@ export class Application {
     send: (id: string) => Promise<number | undefined>,
     id = `${this.name}-${kind}-${this.writes.length}`,
   ): Promise<void> {
-    const write: Write = { id };
+    const write: Write = { id, lockSession: this.lockSession };
     this.writes.push(write);
     const [startMs, sinceMs, session] = [
       this.ensemble.time.nowMs,

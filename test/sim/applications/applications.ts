@@ -2,8 +2,11 @@
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Agreement } from '../checkers/agreement.ts';
 import type { Checker, CheckerContext } from '../checkers/checker.ts';
+import { STOCK_NAMES } from '../world/stock-client.ts';
 import { Application, type ApplicationEvents, type Hold, type Write } from './application.ts';
 import type { ApplicationSetup } from './setup.ts';
+import { StockApplication, type StockEvents } from './stock-application.ts';
+import { isExcused } from './stock-trust.ts';
 import { findWrongView } from './views.ts';
 import { checkWrites } from './writes.ts';
 
@@ -11,9 +14,12 @@ import { checkWrites } from './writes.ts';
 const FAILOVER_MS = 15_000;
 const CHECK_INTERVAL_MS = 250;
 
-export class Applications implements Checker, ApplicationEvents {
+export class Applications implements Checker, ApplicationEvents, StockEvents {
+  /** Those that use the library. */
   readonly all: readonly Application[];
-  /** The latest hold of each lock. */
+  readonly stock: readonly StockApplication[];
+  readonly programs: readonly (Application | StockApplication)[];
+  /** The latest hold of each lock through the library. */
   readonly holds = new Map<string, Hold>();
   /** When a fault last froze an application or cut it off. It may have been the next in line. */
   impairedAtMs = 0;
@@ -24,6 +30,8 @@ export class Applications implements Checker, ApplicationEvents {
   private readonly healthyFromMs: number;
   /** When each lock was last seen with a holder that could work. */
   private readonly heldAtMs = new Map<string, number>();
+  /** The holder of each lock with the highest token so far, on any client. */
+  private readonly newest = new Map<string, { readonly name: string; readonly token: number }>();
   private longestTimeoutMs = 10_000;
   /** When a server last lost the results of recent writes. */
   private forgotAtMs = 0;
@@ -36,37 +44,36 @@ export class Applications implements Checker, ApplicationEvents {
     this.scene = scene;
     this.agreement = agreement;
     this.healthyFromMs = setup.hasHealthyQuorum ? 0 : scene.plan.durationMs;
+    const { count, hasStockClients = false } = setup;
     this.all = Array.from(
-      { length: setup.count },
-      (_, i) => new Application(scene.ensemble, i, this),
+      { length: count },
+      (_, i) => new Application(scene.ensemble, i, this, hasStockClients),
     );
+    this.stock = (hasStockClients ? STOCK_NAMES : []).map(
+      (name, i) => new StockApplication(scene.ensemble, count + i, name, this),
+    );
+    this.programs = [...this.all, ...this.stock];
   }
 
   get writeCount(): number {
-    return this.all.reduce((sum, { writes }) => sum + writes.length, 0);
+    return this.programs.reduce((sum, { writes }) => sum + writes.length, 0);
   }
 
   onAcquired(hold: Hold): void {
     const { application, path, lock } = hold;
-    const previous = this.holds.get(path);
-    this.holds.set(path, hold);
-    this.heldAtMs.set(path, this.scene.ensemble.time.nowMs);
-    if (previous === undefined) return;
-    const { name, machine } = previous.application;
-    if (lock.token <= previous.lock.token) {
+    if (lock.token <= (this.newest.get(path)?.token ?? 0)) {
       this.violation ??= new Violation(
         'tokens',
         `${application.name} has an old token for ${path}`,
       );
     }
-    // A frozen process is asked as soon as it resumes.
-    machine.host.run(machine.host.processNumber, () => {
-      if (!previous.lock.isHeld) return;
-      this.violation ??= new Violation(
-        'one holder',
-        `${name} and ${application.name} hold ${path}`,
-      );
-    });
+    this.passOn(path, application.name, lock.token);
+    this.holds.set(path, hold);
+  }
+
+  /** A stock client may learn late of its turn. `checkStockHolder` judges that. */
+  onStockAcquired({ name }: StockApplication, path: string, token: number): void {
+    if (token > (this.newest.get(path)?.token ?? 0)) this.passOn(path, name, token);
   }
 
   onStart(): void {
@@ -82,7 +89,8 @@ export class Applications implements Checker, ApplicationEvents {
     this.violation ??= new Violation('known outcomes', `${id} is in doubt without a reason`);
   }
 
-  onFailure({ name }: Application, error: unknown): void {
+  onFailure({ name }: Application | StockApplication, error: unknown): void {
+    if (error instanceof Violation) this.violation ??= error;
     const text = error instanceof Error ? error.stack : error;
     this.violation ??= new Violation('application', `${name} fails with ${text}`);
   }
@@ -90,6 +98,7 @@ export class Applications implements Checker, ApplicationEvents {
   afterEvent(): void {
     if (this.violation !== undefined) throw this.violation;
     const { nowMs } = this.scene.ensemble.time;
+    for (const application of this.stock) this.checkStockHolder(application, nowMs);
     if (nowMs < this.nextCheckMs || this.isSettled) return;
     this.nextCheckMs = nowMs + CHECK_INTERVAL_MS;
     for (const [path, { application, lock }] of this.holds) {
@@ -100,12 +109,37 @@ export class Applications implements Checker, ApplicationEvents {
   }
 
   finish(): void {
-    checkWrites(this.all, this.agreement.committed);
+    checkWrites(this.programs, this.agreement.committed);
   }
 
   /** The time in which a dead client's znodes go. A new leader restarts the session's timeout. */
   private get expiryLimitMs(): number {
     return 2 * this.longestTimeoutMs + FAILOVER_MS;
+  }
+
+  private passOn(path: string, successor: string, token: number): void {
+    this.newest.set(path, { name: successor, token });
+    this.heldAtMs.set(path, this.scene.ensemble.time.nowMs);
+    const previous = this.holds.get(path);
+    if (previous === undefined) return;
+    const { name, machine } = previous.application;
+    // A frozen process is asked as soon as it resumes.
+    machine.host.run(machine.host.processNumber, () => {
+      if (!previous.lock.isHeld) return;
+      this.violation ??= new Violation('one holder', `${name} and ${successor} hold ${path}`);
+    });
+  }
+
+  private checkStockHolder(application: StockApplication, nowMs: number): void {
+    const { name, client, holds, machine } = application;
+    this.longestTimeoutMs = Math.max(this.longestTimeoutMs, client.timeoutMs);
+    for (const [path, { token, session }] of holds) {
+      const newest = this.newest.get(path);
+      if (newest === undefined || machine.host.frozen || !client.trusts(session)) continue;
+      if (newest.token === token) this.heldAtMs.set(path, nowMs);
+      else if (!isExcused(application, this.scene))
+        throw new Violation('one holder', `${name} trusts ${path}, which ${newest.name} has taken`);
+    }
   }
 
   private checkDurations(application: Application, nowMs: number): void {
@@ -130,7 +164,10 @@ export class Applications implements Checker, ApplicationEvents {
 
   private checkViews(nowMs: number): void {
     const tree = this.scene.ensemble.leader?.peer?.replica.tree;
-    const problem = tree === undefined ? 'there is no leader' : findWrongView(this.all, tree);
+    const busy = this.stock.find((it) => !it.isFinished);
+    const problem =
+      (busy && `${busy.name} does not finish`) ??
+      (tree === undefined ? 'there is no leader' : findWrongView(this.all, tree));
     this.finishedAtMs ??= nowMs;
     if (problem === undefined) this.isSettled = true;
     else if (nowMs > this.finishedAtMs + this.expiryLimitMs) throw new Violation('views', problem);

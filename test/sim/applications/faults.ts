@@ -4,9 +4,12 @@ import { ClientMachine } from '../world/client-machine.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import { type Application, LOCK } from './application.ts';
 import type { Applications } from './applications.ts';
-import type { ApplicationFault } from './setup.ts';
+import type { ApplicationFault, Victim } from './setup.ts';
+import { StockApplication } from './stock-application.ts';
+import { StockFault } from './stock-faults.ts';
 
 type Heal = () => void;
+type Program = Application | StockApplication;
 
 export class ApplicationFaults {
   private readonly ensemble: SimEnsemble;
@@ -21,8 +24,7 @@ export class ApplicationFaults {
 
   /** Returns the function that heals the fault, or null if it has no target. */
   inject(fault: ApplicationFault, forMs: number): Heal | null {
-    const { all, holds } = this.applications;
-    const victim = fault.victim === 'holder' ? holds.get(LOCK)?.application : all[fault.victim];
+    const victim = this.find(fault.victim);
     const heal = victim && this.begin(fault, victim, forMs);
     if (victim === undefined || heal === undefined) return null;
     this.ensemble.log.note(0, `${victim.name} ${fault.how} for ${forMs} ms`);
@@ -33,10 +35,22 @@ export class ApplicationFaults {
   /** Heals all faults, and lets the applications finish. */
   end(): void {
     for (const heal of this.heals) heal();
-    for (const application of this.applications.all) application.isStopping = true;
+    for (const application of this.applications.programs) application.stop();
   }
 
-  private begin(fault: ApplicationFault, victim: Application, forMs: number): Heal | undefined {
+  private find(victim: Victim): Program | undefined {
+    const { all, stock, holds } = this.applications;
+    if (typeof victim === 'number') return all[victim];
+    if (victim === 'stock holder') return stock.find((it) => it.holds.size > 0) ?? stock[0];
+    if (victim !== 'holder') return stock.find(({ name }) => name === victim);
+    // Stock clients have the lock half of the time, so the election's winner may stand in.
+    const current = [...holds.values()].find(
+      ({ lock }) => stock.length > 0 && !lock.signal.aborted,
+    );
+    return (current ?? holds.get(LOCK))?.application;
+  }
+
+  private begin(fault: ApplicationFault, victim: Program, forMs: number): Heal | undefined {
     const { boards, leader, network, time } = this.ensemble;
     const { machine } = victim;
     const own = this.serverOf(victim);
@@ -44,10 +58,14 @@ export class ApplicationFaults {
       case 'freezes':
       case 'is suspended':
       case 'is cut off':
-        this.applications.impairedAtMs = time.nowMs;
-        victim.impairedUntilMs = Math.max(victim.impairedUntilMs, time.nowMs + forMs);
+        this.impair(victim, forMs);
         if (fault.how === 'is cut off') return machine.cutOff();
-        return machine.host.frozen ? undefined : machine.freeze(fault.how === 'is suspended');
+        if (machine.host.frozen) return undefined;
+        if (victim instanceof StockApplication) victim.pausedUntilMs = time.nowMs + forMs;
+        return machine.freeze(fault.how === 'is suspended');
+      case 'meets stalls':
+      case 'strands a write':
+        return victim instanceof StockApplication ? this.hitStock(fault, victim, forMs) : undefined;
       case 'sends late':
         return own && machine.cutOff([own]);
       case 'is hit again':
@@ -85,12 +103,37 @@ export class ApplicationFaults {
     }
   }
 
-  private serverOf({ client }: Application): SimBoard | undefined {
+  private impair(victim: Program, forMs: number): void {
+    const { nowMs } = this.ensemble.time;
+    this.applications.impairedAtMs = nowMs;
+    victim.impairedUntilMs = Math.max(victim.impairedUntilMs, nowMs + forMs);
+  }
+
+  private hitStock(
+    fault: Extract<ApplicationFault, { how: 'meets stalls' | 'strands a write' }>,
+    victim: StockApplication,
+    forMs: number,
+  ): Heal | undefined {
+    const steps = new StockFault(this.ensemble, victim.client);
+    const machines = this.applications.programs.map(({ machine }) => machine);
+    const hasBegun =
+      fault.how === 'meets stalls'
+        ? steps.stall(fault, machines)
+        : steps.strandWrite(() => void victim.write(), fault.lateMs);
+    if (!hasBegun) return undefined;
+    this.impair(victim, forMs);
+    if (fault.how === 'meets stalls' && fault.isIdle) victim.idleUntilMs = victim.impairedUntilMs;
+    return steps.heal;
+  }
+
+  private serverOf(program: Program): SimBoard | undefined {
+    if (program instanceof StockApplication) return program.client.link?.board;
+    const { client } = program;
     return this.ensemble.boards.find(({ host }) => client?.server?.startsWith(`${host.address}:`));
   }
 
   private hitTwice(
-    victim: Application,
+    victim: Program,
     own: SimBoard,
     { second, afterMs }: Extract<ApplicationFault, { afterMs: number }>,
   ): Heal {
@@ -105,12 +148,13 @@ export class ApplicationFaults {
         );
       }
     };
-    victim.onConnected = () => {
-      victim.onConnected = undefined;
+    const hooks = victim instanceof StockApplication ? victim.client : victim;
+    hooks.onConnected = () => {
+      hooks.onConnected = undefined;
       ensemble.time.at(ensemble.time.nowMs + afterMs, strike);
     };
     return () => {
-      victim.onConnected = undefined;
+      hooks.onConnected = undefined;
       heal();
     };
   }
@@ -121,7 +165,7 @@ export class ApplicationFaults {
   ): Heal {
     const machine = new ClientMachine(
       this.ensemble,
-      this.applications.all.length + this.neighborCount++,
+      this.applications.programs.length + this.neighborCount++,
     );
     const data = new Uint8Array(bytes);
     let remaining = count;

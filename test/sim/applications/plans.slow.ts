@@ -10,6 +10,10 @@ for (const episode of [
   'secondFailure',
   'slowLink',
   'settings',
+  'stalls',
+  'stalledCards',
+  'strandedWrite',
+  'lostHolder',
 ] as const) {
   test(`applications keep their guarantees through the episode ${episode}`, async () => {
     const plan = generateApplicationPlan(2, 11_000, episode);
@@ -20,6 +24,6 @@ for (const episode of [
 }
 
 test('a plan with applications is deterministic', async () => {
-  const plan = generateApplicationPlan(3, 4000, 'deadServer');
+  const plan = generateApplicationPlan(3, 4000, 'stalls');
   assert.equal((await run(plan)).hash, (await run(plan)).hash);
 });

@@ -1,6 +1,7 @@
-/** Plans in which applications use the shipped library, with the default timeouts. */
+/** Plans in which applications use the shipped library and stock clients, with default timeouts. */
 import { Prng } from '../../../node/core/prng.ts';
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from '../plan.ts';
+import { STOCK_NAMES } from '../world/stock-client.ts';
 import type { Victim } from './setup.ts';
 
 const APPLICATIONS = 3;
@@ -17,7 +18,7 @@ interface Scene {
 }
 
 /** Faults that go together, timed from the first. None takes the quorum for more than a moment. */
-const EPISODES = {
+const LIBRARY_EPISODES = {
   absence: ({ prng, hit }) => {
     const how = prng.pick(['freezes', 'is suspended', 'is cut off'] as const);
     const forMs = prng.oneIn(6) ? 40_000 : 1 + prng.below(16_000);
@@ -63,6 +64,32 @@ const EPISODES = {
   },
 } satisfies Record<string, (scene: Scene) => TimedFault[]>;
 
+/** These need `hasStockClients`. */
+const STOCK_EPISODES = {
+  stalls: ({ prng, boards, hit }) => {
+    // Among three, a leader and one follower are still a quorum.
+    const second = boards >= 5 ? 'follower of a stalling leader' : 'leader';
+    const on = prng.pick(['leader', 'leader', second, second, second, 'follower'] as const);
+    const stallMs = prng.pick([500, 500, 300 + prng.below(600)]);
+    const stalls = { on, stallMs, everyMs: stallMs + 250, isUnplugged: !prng.oneIn(5) };
+    const victim = prng.oneIn(4) ? 'rust' : 'stock holder';
+    const forMs = prng.pick([9000, 14_000]);
+    return [{ ...hit, victim, how: 'meets stalls', ...stalls, isIdle: !prng.oneIn(3), forMs }];
+  },
+  stalledCards: ({ prng }) => [
+    { kind: 'busyCards', spreadMs: 1, atMs: 0, forMs: 2000 + prng.below(4000) },
+  ],
+  strandedWrite: ({ prng, hit }) => {
+    const victim = prng.oneIn(4) ? prng.pick(STOCK_NAMES) : 'kazoo';
+    return [{ ...hit, victim, how: 'strands a write', lateMs: prng.below(1500), forMs: 3000 }];
+  },
+  lostHolder: ({ prng, hit }) => [
+    { ...hit, victim: 'holder', how: 'is cut off', forMs: 6000 + prng.below(9000) },
+  ],
+} satisfies Record<string, (scene: Scene) => TimedFault[]>;
+
+const EPISODES = { ...LIBRARY_EPISODES, ...STOCK_EPISODES };
+
 export type Episode = keyof typeof EPISODES;
 
 /** The short episodes are more likely. */
@@ -71,23 +98,31 @@ const MIX: readonly Episode[] = [
   ...Array<Episode>(5).fill('lateRequests'),
   ...Array<Episode>(4).fill('deadServer'),
   ...Array<Episode>(4).fill('secondFailure'),
+  ...Array<Episode>(6).fill('stalls'),
+  ...Array<Episode>(2).fill('stalledCards'),
+  ...Array<Episode>(3).fill('strandedWrite'),
+  'lostHolder',
   'slowLink',
   'crowd',
   'settings',
 ];
 
-/** Unless `only` names an episode, a third of the plans also have all default faults. */
+/**
+ * Unless `only` names an episode, a third of the plans also have all default faults. A plan with
+ * only one of the library's episodes has no stock clients, which would take turns from its holders.
+ */
 export function generateApplicationPlan(seed: number, baseMs = 30_000, only?: Episode): Plan {
   const prng = new Prng(seed ^ 0xa991);
   const durationMs = baseMs * DURATION_FACTOR;
   const hasHealthyQuorum = only !== undefined || !prng.oneIn(3);
+  const hasStockClients = only === undefined || only in STOCK_EPISODES;
   const base = (hasHealthyQuorum ? generateLeaderPlan : generatePlan)(seed, durationMs);
   const boards = base.participants + base.observers;
   // A lease allows for a server's clock that runs 1.5 times as fast.
   const isAllowed = (it: TimedFault) => it.kind !== 'clockDrift' || it.factor <= 1.5;
   const faults = hasHealthyQuorum ? [] : base.faults.filter(isAllowed);
   for (let startMs = GAP_MS + prng.below(1000); startMs < durationMs; ) {
-    const victim = prng.oneIn(2) ? 'holder' : prng.below(APPLICATIONS);
+    const victim = pickVictim(prng, hasStockClients);
     const hit = { kind: 'application', victim, atMs: 0 } as const;
     const episode: TimedFault[] = EPISODES[only ?? prng.pick(MIX)]({ prng, boards, hit });
     for (const fault of episode) faults.push({ ...fault, atMs: startMs + fault.atMs });
@@ -95,7 +130,7 @@ export function generateApplicationPlan(seed: number, baseMs = 30_000, only?: Ep
   }
   return {
     ...base,
-    applications: { count: APPLICATIONS, hasHealthyQuorum },
+    applications: { count: APPLICATIONS, hasHealthyQuorum, hasStockClients },
     clients: 0,
     tickTimeMs: 2000,
     lateMaxMs: Math.min(base.lateMaxMs, 200),
@@ -103,6 +138,12 @@ export function generateApplicationPlan(seed: number, baseMs = 30_000, only?: Ep
     publishes: false,
     faults,
   };
+}
+
+function pickVictim(prng: Prng, hasStockClients: boolean): Victim {
+  if (hasStockClients && prng.oneIn(4))
+    return prng.oneIn(2) ? 'stock holder' : prng.pick(STOCK_NAMES);
+  return prng.oneIn(2) ? 'holder' : prng.below(APPLICATIONS);
 }
 
 function election(prng: Prng, atMs: number): TimedFault {

@@ -1,13 +1,26 @@
 /** The parts of a plan that concern applications. */
+import type { StockName } from '../world/stock-client.ts';
 
 export interface ApplicationSetup {
   readonly count: number;
   /** A quorum stays healthy, so the time limits apply throughout, and not only after the faults. */
   readonly hasHealthyQuorum: boolean;
+  /** One program on each stock client also runs, and the library's holders write more. */
+  readonly hasStockClients?: boolean;
 }
 
-/** An index, or the latest holder of the lock. */
-export type Victim = number | 'holder';
+/** An index or a lock holder among the library's applications, or a program on a stock client. */
+export type Victim = number | 'holder' | StockName | 'stock holder';
+
+/** A server stalls for `stallMs`, once in `everyMs`. */
+export interface Stalls {
+  /** The client's server, which is the one that stalls, unless the leader is named too. */
+  readonly on: 'leader' | 'follower' | 'follower of a stalling leader';
+  readonly stallMs: number;
+  readonly everyMs: number;
+  /** The client, its server and the one that stalls reach only each other. */
+  readonly isUnplugged: boolean;
+}
 
 export type ApplicationFault = {
   readonly kind: 'application';
@@ -34,6 +47,10 @@ export type ApplicationFault = {
       readonly window: number;
       readonly bytes: number;
     }
+  /** Only for stock clients. An idle one sends nothing but pings. */
+  | ({ readonly how: 'meets stalls'; readonly isIdle: boolean } & Stalls)
+  /** Only for stock clients: see `StockFault.strandWrite`. */
+  | { readonly how: 'strands a write'; readonly lateMs: number }
   /** Server `sid` restarts, and from then on grants only this session timeout. */
   | { readonly how: 'meets other settings'; readonly sid: number; readonly timeoutMs: number }
 );

@@ -6,6 +6,7 @@ import { Boards } from '../boards.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';
 import type { SimBoard } from '../world/sim-board.ts';
+import { StockClient, type StockName } from '../world/stock-client.ts';
 
 const RUN_MS_MAX = 600_000;
 
@@ -52,6 +53,14 @@ export class Stage {
     await zk.sync();
     heal();
     return [zk, machine];
+  }
+
+  async connectStock(name: StockName, board: SimBoard, timeoutMs: number): Promise<StockClient> {
+    const machine = new ClientMachine(this.ensemble, ++this.machineCount);
+    const client = new StockClient(this.ensemble, machine, name, timeoutMs);
+    client.connect(board);
+    while (!client.isConnected) await client.changed();
+    return client;
   }
 
   advance(ms: number): Promise<void> {

@@ -1,6 +1,7 @@
 /**
  * Compares the applications' writes with the committed history: each takes effect at most once and
- * in its session's order, every reported outcome is true, and no `update` is lost.
+ * in its session's order, every reported outcome is true, and no `update` is lost. A lock holder's
+ * write takes effect only in the session of that lock.
  */
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { SingleTxn, TxnHeader } from '../../../node/core/tree/txn.ts';
@@ -8,10 +9,10 @@ import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import { formatZxid } from '../../../node/core/zxid.ts';
 import { decodeCached } from '../../../node/lab/checkers/attribution.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { type Application, CHROOT, COUNTER } from './application.ts';
+import { CHROOT, COUNTER, type Write } from './application.ts';
 
 export function checkWrites(
-  applications: readonly Application[],
+  applications: readonly { readonly writes: readonly Write[] }[],
   committed: readonly HistoryEntry[],
 ): void {
   const writes = applications.flatMap((it) => it.writes);
@@ -27,7 +28,7 @@ export function checkWrites(
     }
   }
   const lastBySession = new Map<string, { readonly id: string; readonly zxid: number }>();
-  for (const { id, outcome, zxid } of writes) {
+  for (const { id, outcome, zxid, lockSession, isUnordered } of writes) {
     const [commit, second] = commits.get(id) ?? [];
     if (second !== undefined) throw new Violation('at most once', `${id} took effect twice`);
     if (commit === undefined) {
@@ -39,6 +40,9 @@ export function checkWrites(
     if (outcome === 'not-done') throw new Violation('outcomes', `${text}, but was "not-done"`);
     if (zxid !== undefined && zxid !== commit.zxid)
       throw new Violation('outcomes', `${text}, but got the result of ${formatZxid(zxid)}`);
+    if (lockSession !== undefined && lockSession !== `${commit.session}`)
+      throw new Violation("holders' writes", `${text}, after the session of its lock had ended`);
+    if (isUnordered) continue;
     const last = lastBySession.get(`${commit.session}`);
     if (last !== undefined && last.zxid > commit.zxid)
       throw new Violation('write order', `${text}, before the earlier ${last.id}`);

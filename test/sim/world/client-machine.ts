@@ -1,4 +1,4 @@
-/** A machine that runs the shipped library, with its own clock, randomness and network. */
+/** A machine that runs the library or a stock client, with its own clock, randomness and network. */
 import { EventEmitter } from 'node:events';
 import type { Environment } from '../../../node/client/environment.ts';
 import type { Dial } from '../../../node/client/transport.ts';
@@ -96,7 +96,7 @@ export class ClientMachine implements Environment {
     return Buffer.from(this.prng.bytes(16)).toString('hex');
   }
 
-  private readonly dial: Dial = (address) => {
+  readonly dial: Dial = (address) => {
     const socket = this.ensemble.network.of(this.host).connect(address);
     const transport = Object.assign(new EventEmitter(), {
       write: (bytes: Uint8Array) => socket.write(bytes),
