@@ -26,14 +26,14 @@ test('a client that pairs by order gets its own replies while the cards stall', 
 
 test('no reply overtakes that to a ping which a server holds back', () =>
   Stage.run(async (stage) => {
-    const client = await stage.connectStock('rust', stage.leader, 4000);
-    const on = 'follower of a stalling leader';
-    new StockFault(stage.ensemble, client).stall({ ...STALLS, on }, []);
+    const client = await stage.connectStock('rust', stage.follower, 4000);
+    stage.leader.freeze();
+    await client.call(READ_ROOT);
     await new Promise<void>((resolve) => {
       client.onPing = resolve;
     });
     await client.call(READ_ROOT);
-  }, new Boards(5)));
+  }, new Boards(3, ['picket.heartbeat.limitMs=8000'])));
 
 for (const [on, voters] of [
   ['leader', 3],

@@ -73,7 +73,7 @@ export interface StockLink {
   heardAtMs: number;
   /** When the unanswered ping was sent. */
   pingedAtMs: number | undefined;
-  /** When the last answered ping was sent. */
+  /** When it sent the last ping whose reply no later request could have forced out. */
   answeredPingAtMs: number;
   /** When the last silence of two thirds of the timeout ended. */
   overstayedAtMs: number;
@@ -185,7 +185,7 @@ export class StockClient {
     if (xid === Xid.notification) return this.wake();
     this.lastZxid = Math.max(this.lastZxid, zxid);
     if (xid === Xid.ping) {
-      link.answeredPingAtMs = link.pingedAtMs ?? link.answeredPingAtMs;
+      if (link.pingedAtMs === link.sentAtMs) link.answeredPingAtMs = link.sentAtMs;
       link.pingedAtMs = undefined;
       if (!this.profile.pairsByOrder) return;
     }
