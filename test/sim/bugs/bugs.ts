@@ -24,6 +24,7 @@ import { REQUEST_BUGS } from './request-bugs.ts';
 import { SCRUB_BUGS } from './scrub-bugs.ts';
 import { SIGNAL_BUGS } from './signal-bugs.ts';
 import { SLOW_BUGS } from './slow-bugs.ts';
+import { STOCK_CLIENT_BUGS } from './stock-client-bugs.ts';
 import { SYNC_REQUEST_BUGS } from './sync-request-bugs.ts';
 import { SYNCHRONIZATION_BUGS } from './synchronization-bugs.ts';
 import { TRANSFER_BUGS } from './transfer-bugs.ts';
@@ -57,6 +58,7 @@ export const BUGS: readonly Bug[] = [
   ...ACCESS_BUGS,
   ...RECONNECT_BUGS,
   ...APPLICATION_BUGS,
+  ...STOCK_CLIENT_BUGS,
   ...BRIDGE_BUGS,
   ...CATCH_UP_BUGS,
 ];

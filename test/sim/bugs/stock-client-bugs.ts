@@ -1,0 +1,62 @@
+/** Rules that protect the library's clients, or some of a server's, but not all. */
+import { inEpisode } from './application-bugs.ts';
+import type { Bug } from './bug.ts';
+
+export const STOCK_CLIENT_BUGS: readonly Bug[] = [
+  {
+    name: 'unasked-ping-replies',
+    description: 'a client that pairs replies by order gets a ping reply without a ping',
+    file: 'sessions/keep-alive',
+    from: '!session.acceptsUnaskedReplies',
+    to: 'false',
+    ...inEpisode('stalledCards', 5),
+  },
+  {
+    name: 'held-ping-overtaken',
+    description: 'a client that pairs replies by order takes a later reply for that to its ping',
+    file: 'sessions/session-replies',
+    from: 'this.releasePings();',
+    to: '',
+    ...inEpisode('stalls', 15),
+  },
+  {
+    name: 'leader-confirms-its-own-clients',
+    description: 'a stalling leader without a quorum keeps reassuring its lock holders',
+    file: 'proposals/leader-service',
+    from: 'this.options.proposer.isOnlyVoter',
+    to: 'true',
+    ...inEpisode('stalls', 15),
+  },
+  {
+    name: 'leader-confirms-reported-touches',
+    description: 'a follower that is cut off with the leader keeps reassuring its lock holders',
+    file: 'proposals/leader-service',
+    from: 'this.awaitQuorum(link, true, () => respond(false))',
+    to: 'respond(false)',
+    ...inEpisode('stalls', 15),
+  },
+  {
+    name: 'session-resumed-without-a-quorum',
+    description: 'a holder reconnects to a deposed leader, and trusts its lock again',
+    file: 'proposals/leader-service',
+    from: 'this.awaitQuorum(origin, false, () => respond(true))',
+    to: 'respond(true)',
+    ...inEpisode('stalls', 15),
+  },
+  {
+    name: 'equal-xids-confused',
+    description: "kazoo's write gets the result of an abandoned one with the same xid",
+    file: 'sessions/handshake',
+    from: 'client.session.resumedAtSid = this.options.sid;',
+    to: ';',
+    ...inEpisode('strandedWrite', 5),
+  },
+  {
+    name: 'holder-writes-in-the-next-session',
+    description: "a disconnected holder's write takes effect after its lock has passed on",
+    file: 'library/connection',
+    from: 'sessionForWrite(this.holders, this.env.nowMs())',
+    to: 'undefined',
+    ...inEpisode('lostHolder', 5),
+  },
+];
