@@ -9,6 +9,7 @@ import { READ_ROOT } from './stock-application.ts';
 
 /** Lets a server answer what a client sends first, or receive its write. */
 const SETTLE_MS = 100;
+const ROUND_TRIP_MS = 20;
 
 /** The steps of one fault. `heal` undoes those that were taken, and cancels the others. */
 export class StockFault {
@@ -45,7 +46,7 @@ export class StockFault {
       // The server now has a touch to confirm, even if the client goes on idly.
       void this.client.call(READ_ROOT);
       this.heals.push(() => stalled.thaw());
-      stallOnce();
+      this.after(ROUND_TRIP_MS, stallOnce);
     };
     this.move(own, () => this.after(SETTLE_MS, begin));
     return true;
