@@ -11,6 +11,8 @@ import { StockFault } from './stock-faults.ts';
 type Heal = () => void;
 type Program = Application | StockApplication;
 
+const RETRY_MS = 200;
+
 export class ApplicationFaults {
   private readonly ensemble: SimEnsemble;
   private readonly applications: Applications;
@@ -25,6 +27,7 @@ export class ApplicationFaults {
   /** Returns the function that heals the fault, or null if it has no target. */
   inject(fault: ApplicationFault, forMs: number): Heal | null {
     const victim = this.find(fault.victim);
+    if (victim === undefined && fault.victim === 'stock holder') return this.retry(fault, forMs);
     const heal = victim && this.begin(fault, victim, forMs);
     if (victim === undefined || heal === undefined) return null;
     this.ensemble.log.note(0, `${victim.name} ${fault.how} for ${forMs} ms`);
@@ -38,10 +41,27 @@ export class ApplicationFaults {
     for (const application of this.applications.programs) application.stop();
   }
 
+  /** Injects the fault a little later, for the rest of its time. */
+  private retry(fault: ApplicationFault, forMs: number): Heal {
+    const { time } = this.ensemble;
+    let heal: Heal | null = null;
+    const cancel = (): void => {
+      this.heals.delete(cancel);
+      heal?.();
+    };
+    this.heals.add(cancel);
+    time.at(time.nowMs + RETRY_MS, () => {
+      if (this.heals.has(cancel) && forMs > RETRY_MS) heal = this.inject(fault, forMs - RETRY_MS);
+    });
+    return cancel;
+  }
+
   private find(victim: Victim): Program | undefined {
     const { all, stock, holds } = this.applications;
     if (typeof victim === 'number') return all[victim];
-    if (victim === 'stock holder') return stock.find((it) => it.holds.size > 0) ?? stock[0];
+    // Without a read timeout, `rust` is excused too often to be worth a holder's fault.
+    if (victim === 'stock holder')
+      return stock.find((it) => it.name !== 'rust' && it.holds.size > 0);
     if (victim !== 'holder') return stock.find(({ name }) => name === victim);
     // Stock clients have the lock half of the time, so the election's winner may stand in.
     const current = [...holds.values()].find(

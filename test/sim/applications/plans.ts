@@ -73,7 +73,7 @@ const STOCK_EPISODES = {
     const stallMs = prng.pick([500, 500, 300 + prng.below(600)]);
     const stalls = { on, stallMs, everyMs: stallMs + 250, isUnplugged: !prng.oneIn(5) };
     const victim = prng.oneIn(4) ? 'rust' : 'stock holder';
-    const forMs = prng.pick([9000, 14_000]);
+    const forMs = prng.pick([10_000, 16_000]);
     return [{ ...hit, victim, how: 'meets stalls', ...stalls, isIdle: !prng.oneIn(3), forMs }];
   },
   stalledCards: ({ prng }) => [
