@@ -25,15 +25,18 @@ test('a client that pairs by order gets its own replies while the cards stall', 
   }));
 
 test('no reply overtakes that to a ping which a server holds back', () =>
-  Stage.run(async (stage) => {
-    const client = await stage.connectStock('rust', stage.follower, 4000);
-    stage.leader.freeze();
-    await client.call(READ_ROOT);
-    await new Promise<void>((resolve) => {
-      client.onPing = resolve;
-    });
-    await client.call(READ_ROOT);
-  }, new Boards(3, ['picket.heartbeat.limitMs=8000'])));
+  Stage.run(
+    async (stage) => {
+      const client = await stage.connectStock('rust', stage.follower, 4000);
+      stage.leader.freeze();
+      await client.call(READ_ROOT);
+      await new Promise<void>((resolve) => {
+        client.onPing = resolve;
+      });
+      await client.call(READ_ROOT);
+    },
+    new Boards(3, ['picket.heartbeat.limitMs=8000']),
+  ));
 
 for (const [on, voters] of [
   ['leader', 3],

@@ -1,6 +1,23 @@
 /** Rules that protect the library's clients, or some of a server's, but not all. */
+import { generateApplicationPlan } from '../applications/plans.ts';
+import type { Stalls, Victim } from '../applications/setup.ts';
 import { inEpisode } from './application-bugs.ts';
 import type { Bug } from './bug.ts';
+
+/** An idle client is cut off together with a leader that stalls. */
+function unplugged(
+  on: Stalls['on'],
+  victim: Victim = 'stock holder',
+): Pick<Bug, 'narrow' | 'seedsMax'> {
+  const stalls = { on, stallMs: 500, everyMs: 750, isUnplugged: true, isIdle: true };
+  const hit = { kind: 'application', victim, how: 'meets stalls', atMs: 3000 } as const;
+  const narrow: Bug['narrow'] = ({ seed }) => ({
+    ...generateApplicationPlan(seed, 7000, 'stalls'),
+    participants: on === 'leader' ? 3 : 5,
+    faults: [{ ...hit, ...stalls, forMs: 18_000 }],
+  });
+  return { narrow, seedsMax: 15 };
+}
 
 export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
@@ -17,7 +34,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
     file: 'sessions/session-replies',
     from: 'this.releasePings();',
     to: '',
-    ...inEpisode('stalls', 15),
+    ...unplugged('leader', 'rust'),
   },
   {
     name: 'leader-confirms-its-own-clients',
@@ -25,7 +42,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
     file: 'proposals/leader-service',
     from: 'this.options.proposer.isOnlyVoter',
     to: 'true',
-    ...inEpisode('stalls', 15),
+    ...unplugged('leader'),
   },
   {
     name: 'leader-confirms-reported-touches',
@@ -33,7 +50,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
     file: 'proposals/leader-service',
     from: 'this.awaitQuorum(link, true, () => respond(false))',
     to: 'respond(false)',
-    ...inEpisode('stalls', 15),
+    ...unplugged('follower of a stalling leader'),
   },
   {
     name: 'session-resumed-without-a-quorum',
@@ -41,7 +58,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
     file: 'proposals/leader-service',
     from: 'this.awaitQuorum(origin, false, () => respond(true))',
     to: 'respond(true)',
-    ...inEpisode('stalls', 15),
+    ...unplugged('leader'),
   },
   {
     name: 'equal-xids-confused',
