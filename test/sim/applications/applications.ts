@@ -2,9 +2,8 @@
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Agreement } from '../checkers/agreement.ts';
 import type { Checker, CheckerContext } from '../checkers/checker.ts';
-import { STOCK_NAMES } from '../world/stock-client.ts';
 import { Application, type ApplicationEvents, type Hold, type Write } from './application.ts';
-import type { ApplicationSetup } from './setup.ts';
+import { type ApplicationSetup, STOCK_NAMES } from './setup.ts';
 import { StockApplication, type StockEvents } from './stock-application.ts';
 import { isExcused } from './stock-trust.ts';
 import { findWrongView } from './views.ts';

@@ -1,8 +1,7 @@
 /** Plans in which applications use the shipped library and stock clients, with default timeouts. */
 import { Prng } from '../../../node/core/prng.ts';
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from '../plan.ts';
-import { STOCK_NAMES } from '../world/stock-client.ts';
-import type { Victim } from './setup.ts';
+import { STOCK_NAMES, type Victim } from './setup.ts';
 
 const APPLICATIONS = 3;
 /** Sessions take 10 s to expire, so these plans are longer than others. */

@@ -1,5 +1,7 @@
 /** The parts of a plan that concern applications. */
-import type { StockName } from '../world/stock-client.ts';
+
+export const STOCK_NAMES = ['java', 'kazoo', 'rust'] as const;
+export type StockName = (typeof STOCK_NAMES)[number];
 
 export interface ApplicationSetup {
   readonly count: number;

@@ -6,7 +6,8 @@ import { Boards } from '../boards.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { StockClient, type StockName } from '../world/stock-client.ts';
+import { StockClient } from '../world/stock-client.ts';
+import type { StockName } from './setup.ts';
 
 const RUN_MS_MAX = 600_000;
 

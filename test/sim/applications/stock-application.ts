@@ -8,8 +8,9 @@ import { nameOf } from '../../../node/core/tree/path.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';
-import { type Reply, StockClient, type StockName } from '../world/stock-client.ts';
+import { type Reply, StockClient } from '../world/stock-client.ts';
 import { CHROOT, ELECTION, LOCK, type Write } from './application.ts';
+import type { StockName } from './setup.ts';
 
 const OPEN_ACL = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 const SEQUENCE_DIGITS = 10;

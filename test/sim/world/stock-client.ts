@@ -17,12 +17,10 @@ import { encodeRequestFrame } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { decodeReplyBody, type ReplyBody } from '../../../node/lab/clients/decode-reply.ts';
+import type { StockName } from '../applications/setup.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import type { ClientMachine } from './client-machine.ts';
 import type { SimBoard } from './sim-board.ts';
-
-export const STOCK_NAMES = ['java', 'kazoo', 'rust'] as const;
-export type StockName = (typeof STOCK_NAMES)[number];
 
 /** Times are fractions of the session timeout, and independent of the product's on purpose. */
 interface Profile {
