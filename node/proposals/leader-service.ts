@@ -92,6 +92,8 @@ export class LeaderService implements Upstream {
   private readonly txnBuilder: TxnBuilder;
   /** What to do when a quorum has confirmed the sync with this token. */
   private readonly syncs = new Map<number, () => void>();
+  /** Those that confirm touches, which no client has asked for. */
+  private readonly lazyTokens = new Set<number>();
   private lastSyncToken = 0;
   /** Local clients whose touches need the next confirmation. Null while none is under way. */
   private touchListeners: Set<TouchListener> | null = null;
@@ -146,7 +148,7 @@ export class LeaderService implements Upstream {
   }
 
   get pendingSyncs(): number {
-    return this.syncs.size;
+    return this.syncs.size - this.lazyTokens.size;
   }
 
   /** Stops proposing, because leadership is lost or about to be transferred. */
@@ -284,6 +286,7 @@ export class LeaderService implements Upstream {
   syncDone(token: number): void {
     const respond = this.syncs.get(token);
     this.syncs.delete(token);
+    this.lazyTokens.delete(token);
     respond?.();
   }
 
@@ -429,7 +432,9 @@ export class LeaderService implements Upstream {
   private awaitQuorum(origin: RequestOrigin, isLazy: boolean, respond: () => void): void {
     // A successor may have begun. The session's server asks again when it has a leader.
     if (this.isStopped || !this.admitSync(origin)) return;
-    this.options.proposer.confirm(this.addSync(respond), isLazy);
+    const token = this.addSync(respond);
+    if (isLazy) this.lazyTokens.add(token);
+    this.options.proposer.confirm(token, isLazy);
   }
 
   private admitSync(origin: RequestOrigin): boolean {

@@ -68,10 +68,6 @@ export class LeaderSessions {
     this.scheduleExpiry();
   }
 
-  get size(): number {
-    return this.tracker.size;
-  }
-
   /** For `dump`: the sessions that expire together, and when, in milliseconds since 1970. */
   get sets(): readonly SessionSet[] {
     return buildSessionSets(this.tracker, this.options.clock);

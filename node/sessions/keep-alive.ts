@@ -4,7 +4,7 @@
  * all disks are stalled. A ping reply may therefore overtake other replies. Only a client that has
  * opted in gets one without a ping: others may pair replies with requests by their order.
  *
- * A dead client is kept alive too, but only until its own requests have had their turn. A learner
+ * A dead client is kept alive too, but only until its own requests have had their turn. A server
  * that cannot renew the session stays silent, so that the client moves (expiry-guard.ts).
  */
 

@@ -210,7 +210,7 @@ test("the leader's own touches are confirmed only by a later round of pings", ()
   const confirmed: string[] = [];
   for (const name of ['first', 'second', 'third'])
     service.confirmTouch({ onTouchSent: () => () => confirmed.push(name) });
-  assert.deepEqual(confirmed, []);
+  assert.deepEqual([confirmed, service.pendingSyncs], [[], 0], 'no client has asked for a sync');
   harness.confirm();
   assert.deepEqual(confirmed, ['first']);
   harness.confirm();
