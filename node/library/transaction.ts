@@ -126,8 +126,12 @@ export async function sendGuarded(
     if (stat) return stat;
     throw new PicketError('ServerError', { outcome: 'unknown', detail: 'the reply has no stat' });
   } catch (error) {
-    const isLost = error instanceof MultiError && error.index === 0 && error.name === 'NoNode';
-    throw isLost ? new PicketError('LockLost', { path, reason: 'deleted' }) : error;
+    if (!(error instanceof MultiError)) throw error;
+    if (error.index === 0 && error.name === 'NoNode')
+      throw new PicketError('LockLost', { path, reason: 'deleted' });
+    if (error.index !== 2 || error.name !== 'NoAuth') throw error;
+    const detail = 'a guarded update also sets the znode that it creates; add "w" to its ACL';
+    throw new PicketError('InvalidACL', { path: error.path, detail });
   }
 }
 

@@ -41,7 +41,7 @@ import { afterSync, readZnode } from '../reads.ts';
 import { decode, encode, isSameWrite, toStat, toWireAcl } from '../records.ts';
 import { checkChroot, sendGuarded } from '../transaction.ts';
 import type { Watches } from '../watches.ts';
-import { KNOCK, type UpdateTurns } from './update-turns.ts';
+import { KNOCK, knockSize, type UpdateTurns } from './update-turns.ts';
 
 /** How long a `change` holds up later updates, logins and `close`. It may be awaiting one. */
 const CHANGE_WAIT_MS = 1_000;
@@ -117,8 +117,11 @@ export class CodecNode<T> implements TypedNode<T> {
     const apply = async (leave: () => void): Promise<Entry<T>> => {
       const onWin = await this.#turns.wait(this.path, deadline);
       let knockAtMs = env.nowMs() + KNOCK.intervalMs;
+      let hasKnocked = false;
       for (let attempt = 1; ; attempt += 1) {
+        const readAtMs = env.nowMs();
         const old = await this.read(deadline);
+        const roundTripMs = env.nowMs() - readAtMs;
         const cancelLeave = env.after(CHANGE_WAIT_MS, leave);
         let value: T;
         try {
@@ -135,12 +138,16 @@ export class CodecNode<T> implements TypedNode<T> {
           return { value, stat };
         }
         if (attempt % KNOCK.attempts === 0 && env.nowMs() >= knockAtMs) {
+          // The check and the write wait for no disk while the rivals rest.
+          const length = knockSize(startMs - readAtMs + 2 * roundTripMs);
           await this.#connection.read(this.path, deadline, (_, { lease }) =>
-            Promise.all(Array.from({ length: KNOCK.zxids }, () => lease.fence())),
+            Promise.all(Array.from({ length }, () => lease.fence())),
           );
           knockAtMs = env.nowMs() + KNOCK.intervalMs;
-          continue;
+          hasKnocked = true;
         }
+        // The two attempts after a knock must fall into the rest that it has asked for.
+        if (hasKnocked && attempt % KNOCK.attempts < 2) continue;
         // It stops growing early, or the update that has waited longest would try least often.
         const backoffMs = Math.min(attemptMs * Math.min(attempt + 1, 3), BACKOFF_MS_MAX);
         await until(deadline, delay(env, env.random() * backoffMs), this.path);

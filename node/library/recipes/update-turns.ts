@@ -2,23 +2,21 @@
  * Shares a znode among the clients that update it. The one nearest to the leader wins every race,
  * so the others get a turn only if it rests after a win. Versions tell it how many rivals have
  * written. A rival that never wins can only *knock*: use up zxids, which leaves a gap between the
- * winner's.
+ * winner's. The size of the gap says how long a rest it needs.
  */
 import { delay } from '../../client/environment.ts';
 import type { Stat } from '../api.ts';
 import { type Deadline, until } from '../deadline.ts';
 
 /** A knock needs this much time and this many lost attempts. Its empty writes share a flush. */
-export const KNOCK = { intervalMs: 300, attempts: 4, zxids: 8 };
+export const KNOCK = { intervalMs: 300, attempts: 3, zxidsMin: 8, zxidsMax: 80, restMsPerZxid: 25 };
+/** Any burst of writes looks like a knock, so a winner without rivals rests a third at most. */
+const RESTS_PER_KNOCK = 3;
 const PATHS_MAX = 1_000;
 /** A znode is uncontended after this many wins in a row. */
 const STREAK_MAX = 12;
 const RIVALS_MAX = 12;
 const REST_MS_MAX = 800;
-/** When a second of the leader's clock begins, all winners rest together for a distant rival. */
-const COMMON_REST_MS = 200;
-/** Any busy client can seem to knock, so three in four rests for a knock are only this long. */
-const SHORT_REST_MS = 40;
 
 interface Win {
   readonly stat: Stat;
@@ -29,8 +27,9 @@ interface Win {
   readonly streak: number;
   /** The rest, in attempts, beyond one for each rival. It grows while no rival makes use of it. */
   readonly slack: number;
-  /** When it last heard a knock. It answers one in each second. */
-  readonly knockSecond: number | undefined;
+  /** The zxids that others used between the last two wins. */
+  readonly gap: number;
+  readonly nextKnockAtMs: number;
 }
 
 type OnWin = (stat: Stat, attemptMs: number, hasLost: boolean) => void;
@@ -55,19 +54,23 @@ export class UpdateTurns {
       const slack = isContended ? Math.max(1, (last?.slack ?? 1) + (streak > 0 ? 1 : -0.2)) : 1;
       const turnsMs = (Math.min(rivals, RIVALS_MAX) + slack) * attemptMs * (0.5 + env.random());
       let restMs = isContended ? Math.min(turnsMs, REST_MS_MAX) : 0;
-      const second = secondOf(stat);
-      const isKnock = stat.mzxid - before.mzxid > KNOCK.zxids / 2 && second !== last?.knockSecond;
-      const knockSecond = isKnock ? second : last?.knockSecond;
-      if (isContended ? second !== secondOf(before) : isKnock)
-        restMs += isContended || second % 4 === 0 ? COMMON_REST_MS : SHORT_REST_MS;
       const atMs = env.nowMs();
+      const gap = stat.mzxid - before.mzxid - 1;
+      const extraZxids = Math.min(gap - (last?.gap ?? gap), KNOCK.zxidsMax);
+      let nextKnockAtMs = last?.nextKnockAtMs ?? atMs;
+      if (extraZxids >= KNOCK.zxidsMin - 2 && (isContended || atMs >= nextKnockAtMs)) {
+        restMs = Math.max(restMs, extraZxids * KNOCK.restMsPerZxid);
+        nextKnockAtMs = atMs + restMs * RESTS_PER_KNOCK;
+      }
       this.wins.delete(path);
-      this.wins.set(path, { stat, atMs, attemptMs, restMs, streak, slack, knockSecond });
+      this.wins.set(path, { stat, atMs, attemptMs, restMs, streak, slack, gap, nextKnockAtMs });
       if (this.wins.size > PATHS_MAX) this.wins.delete(this.wins.keys().next().value ?? path);
     };
   }
 }
 
-function secondOf({ mtime }: Stat): number {
-  return Math.floor(mtime / 1000);
+/** The rest must fit two attempts, because a winner notices the knock only by its next write. */
+export function knockSize(attemptMs: number): number {
+  const zxids = Math.ceil((2.5 * attemptMs) / KNOCK.restMsPerZxid);
+  return Math.min(Math.max(zxids, KNOCK.zxidsMin), KNOCK.zxidsMax);
 }

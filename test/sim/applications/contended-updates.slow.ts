@@ -25,6 +25,19 @@ for (const [name, { flushMs, forMs }] of Object.entries(CONDITIONS)) {
     }));
 }
 
+for (const rivals of [1, 2]) {
+  test(`a program whose change takes 250 ms gets its turn beside ${rivals} fast ones`, () =>
+    Stage.run(async (stage) => {
+      const clients: Client[] = [];
+      for (let i = 0; i <= rivals; i += 1)
+        clients.push((await stage.connect(i === 0 ? stage.follower : stage.leader))[0]);
+      const [slow = []] = await Promise.all(
+        clients.map((zk, i) => count(stage, zk, 8000, '/counter', i === 0 ? 250 : 0)),
+      );
+      assert.ok(Math.max(...slow) < 5000, `its calls took ${slow} ms`);
+    }));
+}
+
 test('a program without rivals never rests, although others write elsewhere', () =>
   Stage.run(async (stage) => {
     const [[zk], [other]] = [await stage.connect(stage.leader), await stage.connect(stage.leader)];
@@ -38,10 +51,15 @@ async function count(
   zk: Client,
   forMs: number,
   path = '/counter',
+  changeMs = 0,
 ): Promise<number[]> {
   const { time } = stage.ensemble;
   const waits: number[] = [];
+  const change = async (old: string | undefined): Promise<string> => {
+    if (changeMs > 0) await stage.advance(changeMs);
+    return `${Number(old ?? 0) + 1}`;
+  };
   for (const endMs = time.nowMs + forMs; time.nowMs < endMs; )
-    waits.push(await stage.measure(zk.node(path).update((old) => `${Number(old ?? 0) + 1}`)));
+    waits.push(await stage.measure(zk.node(path).update(change)));
   return waits;
 }
