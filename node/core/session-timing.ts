@@ -18,7 +18,7 @@ export const SESSION_TIMING = {
   server: {
     /** The confirmation of a touch is late after this. */
     lateConfirmation: 1 / 10,
-    /** While one is late, pings are answered only this long after the last confirmed touch. */
+    /** While one is late, replies stop this long after the last confirmed touch. */
     lastReply: 1 / 3,
     /** The connection is closed this long after that touch. */
     close: 9 / 10,

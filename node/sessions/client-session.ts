@@ -75,6 +75,8 @@ export class ClientSession implements HostedSession {
   /** Set after closeSession or a request that closes the connection; later frames are ignored. */
   private isClosing = false;
   private isPausedForLimit = false;
+  /** No request starts until the session is confirmed: see expiry-guard.ts. */
+  isWithheld = false;
 
   constructor(connection: ClientConnection, host: SessionHost, address: string) {
     this.connection = connection;
@@ -173,11 +175,19 @@ export class ClientSession implements HostedSession {
     if (this.mayRenew) this.host.touch(this);
     const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
     const isPing = opCode === OpCode.ping;
+    if (!isPing && !this.acceptsUnaskedReplies && this.host.upstream !== null)
+      this.isWithheld ||= this.expiryGuard.isInDoubt;
     if (isPing && this.mayPingSkipAdmission) this.handleFrame(frame);
     else if (this.connection.awaitsTurn && !isPing && !READS.has(opCode))
       this.connection.holdBack(frame);
     else this.host.admission.submit(this, frame);
     this.keepAlive.watch();
+  }
+
+  onConfirmed(): void {
+    if (!this.isWithheld) return;
+    this.isWithheld = false;
+    this.host.admission.onCapacityFreed();
   }
 
   /** A ping need not wait behind requests that await their turn, except in an election. */

@@ -1,8 +1,9 @@
 /**
  * Makes a client lose its connection before its session can expire. Most clients trust their locks
  * while their server responds, but a touch renews a session only if it reaches the leader, and no
- * later leader has begun. While no quorum confirms that, ping replies are therefore held back. In
- * the end the connection is closed, because other replies and watch events reassure a client too.
+ * later leader has begun. While no quorum confirms that, ping replies are therefore held back, and
+ * so are the requests of a stock client, which trusts any reply. In the end the connection is
+ * closed, because watch events reassure a client too, and some clients never time out.
  */
 
 import type { Cancel } from '../core/clock.ts';
@@ -31,7 +32,7 @@ export class ExpiryGuard implements TouchListener {
     this.renewedAtMs = host.nowMs();
   }
 
-  /** Whether the client could trust a ping reply beyond the end of its session. */
+  /** Whether the client could trust a reply beyond the end of its session. */
   get isInDoubt(): boolean {
     const { timeoutMs } = this.session;
     const nowMs = this.host.nowMs();
@@ -70,9 +71,10 @@ export class ExpiryGuard implements TouchListener {
     this.renewedAtMs = sentAtMs;
     this.unconfirmedSinceMs = Number.POSITIVE_INFINITY;
     if (touches < this.touches) this.awaitConfirmation(sentAtMs);
-    if (this.isInDoubt || this.session.isDisconnected || !this.replies.releasePings()) return;
+    if (this.isInDoubt || this.session.isDisconnected) return;
+    this.session.onConfirmed();
     // kazoo counts the time to its next ping from the reply.
-    this.host.touch(this.session);
+    if (this.replies.releasePings()) this.host.touch(this.session);
   }
 
   private awaitConfirmation(sinceMs: number): void {

@@ -21,6 +21,8 @@ import type { Upstream } from './upstream.ts';
 export interface HostedSession extends AdmittedSession, Watcher {
   readonly ids: Ids;
   readonly expiryGuard: { readonly isInDoubt: boolean; onTouch(upstream: Upstream | null): void };
+  /** The expiry guard has no doubt, or none any longer. */
+  onConfirmed(): void;
   syncDone(isConfirmed: boolean): void;
 }
 

@@ -17,6 +17,8 @@ export interface Requester {
   readonly timeoutMs: number;
   /** The weight of its requests that have started and have no reply yet. */
   readonly pendingWeight: number;
+  /** None of its requests may start. */
+  readonly isWithheld?: boolean;
 }
 
 export interface GatedRequest<C> {
@@ -106,7 +108,7 @@ export class RequestGate<C extends Requester> {
   /** True if the request can start now; otherwise it is queued and `next` returns it later. */
   admit(request: GatedRequest<C>, load: Load): boolean {
     const isBehind = this.count > 0 && (this.queues.has(request.client) || this.competes(request));
-    if (!isBehind && this.mayStart(request, load)) return true;
+    if (!isBehind && !request.client.isWithheld && this.mayStart(request, load)) return true;
     this.push(request);
     return false;
   }
@@ -161,8 +163,8 @@ export class RequestGate<C extends Requester> {
     return this.rules.maxRequests > 0 ? opCode !== OpCode.sasl : isWrite(opCode);
   }
 
-  private isFull({ isDisconnected, pendingWeight }: C): boolean {
-    return !isDisconnected && pendingWeight > this.limits.connectionPendingMax;
+  private isFull({ isDisconnected, isWithheld = false, pendingWeight }: C): boolean {
+    return !isDisconnected && (isWithheld || pendingWeight > this.limits.connectionPendingMax);
   }
 
   private mayStart({ opCode, frame }: GatedRequest<C>, load: Load): boolean {

@@ -63,6 +63,26 @@ for (const [on, voters] of [
   }
 }
 
+for (const stallMs of [2500, 3800]) {
+  test(`a holder that reads distrusts its lock in time, through stalls of ${stallMs} ms`, () =>
+    Stage.run(async (stage) => {
+      const client = await stage.connectStock('kazoo', stage.leader, 10_000);
+      const { session } = client;
+      await client.call(createRequest('/lock'));
+      await client.call(createRequest('/lock/lock-', CreateMode.ephemeralSequential));
+      const [rival, machine] = await stage.connect(stage.follower);
+      const taken = rival.lock('/lock');
+      const keepReading = async (): Promise<void> => {
+        for (;;) await client.call(READ_ROOT).then(() => stage.advance(200));
+      };
+      keepReading().catch(() => undefined);
+      const stalls = { ...STALLS, stallMs, everyMs: stallMs + 250, on: 'leader' } as const;
+      new StockFault(stage.ensemble, client).stall(stalls, [machine]);
+      await taken;
+      assert.ok(!client.trusts(session));
+    }));
+}
+
 test("kazoo's write does not get the result of an abandoned one with the same xid", () =>
   Stage.run(async (stage) => {
     const client = await stage.connectStock('kazoo', stage.leader, 10_000);

@@ -19,6 +19,12 @@ function unplugged(
   return { narrow, seedsMax: 15 };
 }
 
+const NOTHING_WITHHELD = {
+  file: 'sessions/client-session',
+  from: 'this.isWithheld ||= this.expiryGuard.isInDoubt',
+  to: '',
+};
+
 export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'unasked-ping-replies',
@@ -34,7 +40,15 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
     file: 'sessions/session-replies',
     from: 'this.releasePings();',
     to: '',
+    extraPatch: NOTHING_WITHHELD,
     ...unplugged('leader', 'rust'),
+  },
+  {
+    name: 'reads-reassure-without-a-quorum',
+    description: 'a server that is cut off answers reads, and is paused when it should disconnect',
+    ...NOTHING_WITHHELD,
+    test: 'sim/applications/stock-clients.slow',
+    seedsMax: 0,
   },
   {
     name: 'leader-confirms-its-own-clients',

@@ -12,9 +12,9 @@ import { ClientServiceHarness, TIMEOUT_MS } from '../../helpers/clients/client-b
 const STEP_MS = TIMEOUT_MS / 60;
 
 /** The leader's pings always arrive, but it reads the link only while `isUp`. */
-function startLearner(isPicket = true) {
+function startLearner(isPicket = true, isOptedIn = false) {
   const bench = new ClientServiceHarness();
-  const client = bench.client();
+  const client = bench.client(isOptedIn);
   const sent: ZabMessage[] = [];
   const learner = new LearnerService((it) => sent.push(it), bench.clients, isPicket, isPicket);
   bench.clients.begin(learner, bench.epoch);
@@ -56,7 +56,7 @@ test('so are the pings behind a stalled write', () => {
 
 test('no reply overtakes a ping reply that is held back', () => {
   for (const opCode of [OpCode.exists, 99]) {
-    const { client, ping } = startLearner();
+    const { client, ping } = startLearner(true, true);
     assert.deepEqual([true, false, false].map(ping), [1, 1, 0]);
     client.sendBytes(new JuteWriter().int(1).int(opCode).string('/a').boolean(false).take());
     assert.deepEqual(
@@ -68,10 +68,27 @@ test('no reply overtakes a ping reply that is held back', () => {
 });
 
 test('nor does a login reply', () => {
-  const { client, ping } = startLearner();
+  const { client, ping } = startLearner(true, true);
   assert.deepEqual([true, false, false].map(ping), [1, 1, 0]);
   client.send(Xid.auth, { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('a:b') });
   assert.match(client.replies().join(), /^-2@\d+,-4@/);
+});
+
+test("a stock client's reads wait while its session is in doubt, and the library's do not", () => {
+  for (const isOptedIn of [false, true]) {
+    const { client, run } = startLearner(true, isOptedIn);
+    for (let xid = 1; xid <= 30; xid += 1) {
+      client.send(xid, { type: OpCode.exists, path: '/a', watch: false });
+      run(STEP_MS, false);
+    }
+    const early = client.replies();
+    assert.equal(early.length, isOptedIn ? 30 : 21, 'a third of the timeout has 20 steps');
+    run(TIMEOUT_MS / 4, true);
+    assert.deepEqual(
+      [...early, ...client.replies()].map((it) => Number.parseInt(it, 10)),
+      Array.from({ length: 30 }, (_, index) => index + 1),
+    );
+  }
 });
 
 test('a client that keeps reading is disconnected before its session can expire', () => {
