@@ -265,9 +265,7 @@ export const UPDATE_CASES: Cases = {
     const { value, stat } = await append('/a/b');
     assert.deepEqual([value, stat], ['++', await zk.stat('/a/b')]);
     const create = (perms: string) =>
-      zk
-        .node('/new')
-        .update(String, { guard, acl: [{ scheme: 'world', id: 'anyone', perms }] });
+      zk.node('/new').update(String, { guard, acl: [{ scheme: 'world', id: 'anyone', perms }] });
     await fails(create('r'), 'InvalidACL', { detail: /add "w" to its ACL/ });
     await create('rw');
     const overtaken = zk.node('/a/b').update(() => zk.delete(guard.path).then(String), { guard });
