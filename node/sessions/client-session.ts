@@ -175,7 +175,8 @@ export class ClientSession implements HostedSession {
     if (this.mayRenew) this.host.touch(this);
     const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
     const isPing = opCode === OpCode.ping;
-    if (!isPing && !this.acceptsUnaskedReplies && this.host.upstream !== null)
+    // Only reads are withheld: a write gets no reply without a quorum anyway.
+    if (READS.has(opCode) && !this.acceptsUnaskedReplies && this.host.upstream !== null)
       this.isWithheld ||= this.expiryGuard.isInDoubt;
     if (isPing && this.mayPingSkipAdmission) this.handleFrame(frame);
     else if (this.connection.awaitsTurn && !isPing && !READS.has(opCode))

@@ -2,7 +2,7 @@
  * Makes a client lose its connection before its session can expire. Most clients trust their locks
  * while their server responds, but a touch renews a session only if it reaches the leader, and no
  * later leader has begun. While no quorum confirms that, ping replies are therefore held back, and
- * so are the requests of a stock client, which trusts any reply. In the end the connection is
+ * so are the reads of a stock client, which trusts any reply. In the end the connection is
  * closed, because watch events reassure a client too, and some clients never time out.
  */
 

@@ -35,7 +35,7 @@ function startLearner(isPicket = true, isOptedIn = false) {
     run(TIMEOUT_MS / 4, isUp);
     return client.replies().length;
   };
-  return { bench, client, run, ping };
+  return { bench, client, run, ping, sent };
 }
 
 for (const leader of ['Picket', 'ZooKeeper']) {
@@ -89,6 +89,14 @@ test("a stock client's reads wait while its session is in doubt, and the library
       Array.from({ length: 30 }, (_, index) => index + 1),
     );
   }
+});
+
+test('its write does not wait, because only a quorum can commit that', () => {
+  const { client, run, ping, sent } = startLearner();
+  ping(false);
+  run(TIMEOUT_MS / 4, false);
+  client.send(1, { type: OpCode.setData, path: '/a', data: null, version: -1 });
+  assert.equal(sent.at(-1)?.type, 'request');
 });
 
 test('a client that keeps reading is disconnected before its session can expire', () => {
