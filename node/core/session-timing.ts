@@ -1,5 +1,5 @@
 /**
- * Every time in the life of a session, as a fraction of its timeout. Locks are safe only while
+ * The times in the life of a session, as fractions of its timeout. Locks are safe only while
  * these keep the order that `checkSessionTiming` asserts. ARCHITECTURE.md has the timeline.
  */
 import { invariant } from './invariant.ts';

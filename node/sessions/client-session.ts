@@ -59,8 +59,8 @@ export class ClientSession implements HostedSession {
   renewsItself = false;
   /** The client asks about its interrupted writes: see jute/replay.ts. */
   wantsReplay = false;
-  /** The client has shown that it is ours, and so pairs replies by their xid. */
-  acceptsUnaskedReplies = false;
+  /** The client is ours: it pairs replies by their xid, and its locks rely on leases. */
+  isOptedIn = false;
   /** This server's id, if the client's xids may repeat those of an earlier connection. */
   resumedAtSid: number | null = null;
   private hasWritten = false;
@@ -146,7 +146,7 @@ export class ClientSession implements HostedSession {
     this.sessionTimeoutMs = timeoutMs;
     this.lastRequestAtMs = this.host.nowMs();
     this.replies.lastAtMs = this.lastRequestAtMs;
-    if (!this.acceptsUnaskedReplies) this.replies.lastZxid = lastZxidSeen;
+    if (!this.isOptedIn) this.replies.lastZxid = lastZxidSeen;
     this.expiryGuard.start();
     this.connection.completeHandshake();
     this.connection.resume();
@@ -176,7 +176,7 @@ export class ClientSession implements HostedSession {
     const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
     const isPing = opCode === OpCode.ping;
     // Only reads are withheld: a write gets no reply without a quorum anyway.
-    if (READS.has(opCode) && !this.acceptsUnaskedReplies && this.host.upstream !== null)
+    if (READS.has(opCode) && !this.isOptedIn && this.host.upstream !== null)
       this.isWithheld ||= this.expiryGuard.isInDoubt;
     if (isPing && this.mayPingSkipAdmission) this.handleFrame(frame);
     else if (this.connection.awaitsTurn && !isPing && !READS.has(opCode))

@@ -156,7 +156,7 @@ export class Handshake {
     // A local session cannot move to another server.
     const wantsReplay = request?.wantsReplay === true && this.host.localSessions?.has(id) !== true;
     client.session.wantsReplay = wantsReplay;
-    client.session.acceptsUnaskedReplies = request?.wantsReplay === true || connection.isInProcess;
+    client.session.isOptedIn = request?.wantsReplay === true || connection.isInProcess;
     // A client that asks for replays never reuses an xid, and looks up its results by them.
     if (request?.session.isNone === false && !wantsReplay)
       client.session.resumedAtSid = this.options.sid;

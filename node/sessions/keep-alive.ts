@@ -22,7 +22,7 @@ export interface KeepAliveOptions {
   readonly session: HostedSession & {
     lastRequestAtMs: number;
     readonly renewsItself: boolean;
-    readonly acceptsUnaskedReplies: boolean;
+    readonly isOptedIn: boolean;
   };
   readonly host: SessionHost;
   readonly pending: SessionQueue;
@@ -66,7 +66,7 @@ export class KeepAlive {
    * that pairs replies by order pings only when idle, but requests of that instant may go first.
    */
   mayOvertake(pingMs: number, oldestMs = pingMs): boolean {
-    return this.options.session.acceptsUnaskedReplies || pingMs - oldestMs >= TOGETHER_MS;
+    return this.options.session.isOptedIn || pingMs - oldestMs >= TOGETHER_MS;
   }
 
   /** Whether a ping from the client would not reach its session now. */
@@ -92,7 +92,7 @@ export class KeepAlive {
       item.isAnswered = true;
       replies.sendEarlyPing();
     }
-    if (!session.acceptsUnaskedReplies || replies.lastAtMs > lastCheckMs) return;
+    if (!session.isOptedIn || replies.lastAtMs > lastCheckMs) return;
     const isSilent = host.nowMs() - replies.lastAtMs >= session.timeoutMs * TIMING.unaskedReply;
     if (isSilent || this.isUnheard) replies.sendEarlyPing();
   }

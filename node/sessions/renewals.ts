@@ -30,7 +30,7 @@ export class Renewals {
     if (!frame.equals(FRAME) || !session.mayRenew || this.pending.has(session)) return false;
     this.lastId = (this.lastId + 1) | 0;
     session.renewsItself = true;
-    session.acceptsUnaskedReplies = true;
+    session.isOptedIn = true;
     session.lastRequestAtMs = this.host.nowMs();
     this.pending.set(session, { id: this.lastId, startMs: session.lastRequestAtMs });
     this.host.touch(session);

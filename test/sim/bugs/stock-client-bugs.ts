@@ -30,7 +30,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
     name: 'unasked-ping-replies',
     description: 'a client that pairs replies by order gets a ping reply without a ping',
     file: 'sessions/keep-alive',
-    from: '!session.acceptsUnaskedReplies',
+    from: '!session.isOptedIn',
     to: 'false',
     ...inEpisode('stalledCards', 5),
   },
