@@ -2,7 +2,9 @@
  * The role-specific part of client service: a leader turns requests into transactions, and a
  * learner forwards them to the leader. Each service lasts as long as its role.
  */
+
 import type { Pauses } from '../core/clock.ts';
+import { summarizeRecord } from '../core/elections/election-text.ts';
 import { assertNever } from '../core/invariant.ts';
 import type { Limits } from '../core/limits.ts';
 import type { Input } from '../core/zab/inputs.ts';
@@ -51,6 +53,8 @@ export class RoleService {
 
   enter(role: Role, leader: number, epoch: number): void {
     const { log } = this.parts.options;
+    const election = role === 'looking' ? undefined : this.parts.zab.elections.records.at(-1);
+    if (election !== undefined) log.info(...summarizeRecord(election));
     switch (role) {
       case 'looking':
         return;

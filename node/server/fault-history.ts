@@ -69,7 +69,7 @@ export class FaultHistory {
     );
   }
 
-  get text(): string {
+  private get text(): string {
     return this.encode(this.options.events.faultHistory());
   }
 

@@ -1,7 +1,8 @@
 /**
- * Gives the web UI the verdict of `picket status`, from the same queries. The other servers are
- * queried only while somebody looks, so that an idle board pays nothing.
+ * Gives the web UI the verdict of `picket status`, from the same queries, and the servers' election
+ * records. The others are queried only while somebody looks, so that an idle board pays nothing.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ServerView } from '../admin/view/view-types.ts';
 import { type BrdsResponse, brdsResponse } from '../admin/words/boards.ts';
@@ -9,8 +10,11 @@ import { createDial } from '../client/dial.ts';
 import type { Endpoint } from '../client/transport.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Verdict } from '../core/boards/finding.ts';
+import type { ElectionSource } from '../core/elections/election-story.ts';
 import { assess, queryMembers, type Responses } from '../ensemble/ensemble-status.ts';
 import { judge } from '../ensemble/health/verdict.ts';
+import { queryElections } from '../ensemble/query-elections.ts';
+import { endpointOf } from '../ensemble/reported-members.ts';
 
 const INTERVAL_MS = 5000;
 const AGE_MS_MAX = 3 * INTERVAL_MS;
@@ -22,6 +26,7 @@ export class HealthMonitor {
   private readonly view: () => ServerView;
   private last: { atMs: number; own: BrdsResponse; responses: Responses } | undefined;
   private pending: Promise<void> | undefined;
+  private pendingElections: Promise<ReadonlyMap<number, ElectionSource>> | undefined;
   private endpoint: Endpoint | undefined;
 
   constructor(config: PeerConfig, view: () => ServerView) {
@@ -53,11 +58,35 @@ export class HealthMonitor {
     return this.verdict(isLoggedIn);
   }
 
+  /** The records of the other servers. Concurrent callers share the queries. */
+  otherElections(): Promise<ReadonlyMap<number, ElectionSource>> {
+    this.pendingElections ??= this.queryElections().finally(() => {
+      this.pendingElections = undefined;
+    });
+    return this.pendingElections;
+  }
+
+  private async queryElections(): Promise<ReadonlyMap<number, ElectionSource>> {
+    const own = brdsResponse(this.view());
+    const endpoint = await this.loadEndpoint();
+    const others = own.boards.filter(({ sid }) => sid !== own.askedSid);
+    const queries = others.map(async (board) => {
+      const source = endpoint && queryElections(board.sid, endpointOf(board, own, endpoint));
+      return [board.sid, (await source) ?? 'noResponse'] as const;
+    });
+    return new Map(await Promise.all(queries));
+  }
+
   private async query(own: BrdsResponse): Promise<void> {
+    const endpoint = await this.loadEndpoint();
+    const responses = endpoint ? await queryMembers(own, endpoint, 'all') : new Map();
+    this.last = { atMs: performance.now(), own, responses };
+  }
+
+  private async loadEndpoint(): Promise<Endpoint | undefined> {
     // After an upgrade without a restart, the code for TLS may be gone.
     this.endpoint ??= await ownEndpoint(this.config).catch(() => undefined);
-    const responses = this.endpoint ? await queryMembers(own, this.endpoint, 'all') : new Map();
-    this.last = { atMs: performance.now(), own, responses };
+    return this.endpoint;
   }
 }
 

@@ -114,7 +114,7 @@ async function serveLocked(
   const isPid1 = process.pid === 1;
   if (isPid1) shutDownOnSignal(shutdown);
   manager?.setStatus(`Loading data from ${config.dataDir}`);
-  const parts = await createParts(context, history, audit);
+  const parts = await createParts(context, audit);
   const { runtime, bridge, metrics, agentSocket, board, clientTls, http } = parts;
 
   await bridge?.start();

@@ -2,9 +2,11 @@
  * Creates the parts of one server and connects them; `serve.ts` starts and stops them. The runtime
  * and the parts that it calls refer to each other, so no constructor may invoke their callbacks.
  */
+
 import { BoardSensors } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
+import { encodeHistory } from '../admin/events/event-format.ts';
 import type { PrometheusPort } from '../admin/prometheus.ts';
 import { PeerControl } from '../admin/view/peer-control.ts';
 import { createServerView } from '../admin/view/server-view.ts';
@@ -35,7 +37,6 @@ import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
 import { loadedExpiries } from '../tls/expiry.ts';
 import type { ClientTls } from './client-tls.ts';
-import type { FaultHistory } from './fault-history.ts';
 import { markFullDisk } from './free-space.ts';
 import type { HistoryContext } from './history-wiring.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
@@ -58,11 +59,7 @@ export interface ServerContext extends HistoryContext {
 export type ServerParts = Readonly<Awaited<ReturnType<typeof createParts>>>;
 
 /** Loads the data, but opens no port. */
-export async function createParts(
-  server: ServerContext,
-  history: FaultHistory,
-  audit: AuditLog | null,
-) {
+export async function createParts(server: ServerContext, audit: AuditLog | null) {
   const { config, log, events, disk, boardClock, shutdown } = server;
   const { version, startedAtMs, manager, faults } = server;
   const volatileData = config.faults.isTrial ? [] : findVolatileData(config);
@@ -128,9 +125,13 @@ export async function createParts(
       onFourLetterWord: (connection, word, argument) => words.answer(connection, word, argument),
       onBoards: (view) => {
         bridge?.hooks.onBoards(view);
-        events.recordBoards(view, runtime.boards.incarnations);
+        events.servers.onBoards(view.boards, runtime.boards.incarnations);
         agentSocket.refresh();
         manager?.setStatus(formatServerStatus(view, runtime));
+      },
+      onRole: (role, leader, epoch) => {
+        bridge?.hooks.onRole(role, leader, epoch);
+        events.recordRole(runtime.peer.elections);
       },
       onVote: (sid, boot) => events.servers.onVote(sid, boot),
       onElectionLinkDown: (sid) => events.servers.onLinkDown(sid),
@@ -176,7 +177,9 @@ export async function createParts(
   };
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
-  const wordServer = { view, control, whitelist, faultHistory: () => history.text };
+  const faultHistory = (): string =>
+    encodeHistory(config.sid, events.faultHistory(), runtime.peer.elections.records);
+  const wordServer = { view, control, whitelist, faultHistory };
   const words = new FourLetterService(wordServer, runtime.clients.slices, log);
   const clientTls = await newClientTls(runtime, log);
   const http = new HttpPorts({ runtime, view, control, events, sampler, log });

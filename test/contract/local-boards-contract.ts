@@ -1,4 +1,5 @@
 /** Additional contract tests for the two kinds of local boards. */
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -6,6 +7,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { PeerState } from '../../node/core/zab/election/vote.ts';
+import { queryElections } from '../../node/ensemble/query-elections.ts';
 import type { BoardEvent, CapturedVote } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
 import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
@@ -69,6 +72,47 @@ function ensembleContract(kind: Kind): void {
         );
       },
     );
+  });
+
+  it('the servers record the votes that the preload captures', async (t) => {
+    const dead = await awaitLeader(boards);
+    const survivors = otherSids(dead);
+    const fromIndex = votes.length;
+    await withFault(boards, { kind: 'kill', sids: [dead] }, async () => {
+      const leader = await awaitLeader(boards, survivors);
+      for (const sid of survivors) {
+        const source = await queryElections(sid, boardOf(boards, sid).client, t.signal);
+        const record = typeof source === 'string' ? assert.fail(source) : source.at(-1);
+        assert.deepEqual([record?.leader, record?.outcome], [leader, 'vote']);
+        // Both directions: what this server has received, and what it claims to have cast.
+        const other = survivors.find((it) => it !== sid) ?? 0;
+        const recordedFrom = (sender: number): string[] =>
+          (record?.votes ?? [])
+            .filter(({ from }) => from === sender)
+            .map(({ round, vote }) => `${round}: ${vote?.leader} ${vote?.zxid} ${vote?.peerEpoch}`);
+        const capturedFrom = (sender: number): string[] => {
+          const texts = votes
+            .slice(fromIndex)
+            .filter(({ from, to }) => from === sender && survivors.includes(to))
+            .map(({ notification }) => notification)
+            .filter(({ state }) => state === PeerState.looking)
+            .map((it) => `${it.electionEpoch}: ${it.leader} ${it.zxid} ${it.peerEpoch}`);
+          return [...new Set(texts)];
+        };
+        await until('the last vote to be captured', WAIT_MS, () => {
+          return [sid, other].every((it) => capturedFrom(it).at(-1) === recordedFrom(it).at(-1));
+        });
+        const isSuffix = (list: string[], of: string[]): boolean =>
+          list.length > 0 && of.slice(-list.length).join() === list.join();
+        // A vote of an earlier round is not recorded, and a first vote that is beaten is not sent.
+        const round = (recordedFrom(other)[0] ?? '').split(':')[0];
+        const counted = capturedFrom(other).filter(
+          (it) => Number.parseInt(it, 10) >= Number(round),
+        );
+        assert.deepEqual(recordedFrom(other), counted);
+        assert.ok(isSuffix(capturedFrom(sid), recordedFrom(sid)), `${recordedFrom(sid)}`);
+      }
+    });
   });
 
   boardsContract(() => boards);

@@ -5,11 +5,13 @@
  * fields. If the message contains the znode path from the `path` field, that path is redacted.
  * Faults and elections, but not warnings, survive a restart: see server/fault-history.ts.
  */
+
 import type { ServerSpec } from '../../config/peer-config.ts';
-import type { EnsembleView } from '../../core/boards/board-report.ts';
 import type { Timers } from '../../core/clock.ts';
+import type { Outcome } from '../../core/elections/election-record.ts';
 import type { Log } from '../../core/log-sink.ts';
-import { EVENT_KINDS } from './event-format.ts';
+import type { ElectionLog } from '../../core/zab/election/election-log.ts';
+import { EVENT_KINDS, redact } from './event-format.ts';
 import { EVENTS_MAX, type EventType, type PeerEvent } from './peer-event.ts';
 import { RefusalCounts } from './refusal-counts.ts';
 import { ServerTracker, type StateChange } from './server-tracker.ts';
@@ -24,6 +26,13 @@ const STATE_TEXTS = {
   stopped: 'stopped',
   degraded: 'is degraded',
 } as const;
+
+const OUTCOME_TEXTS: Readonly<Record<Outcome, (sid: number) => string>> = {
+  vote: (sid) => `Server ${sid} was elected leader`,
+  transfer: (sid) => `Server ${sid} became the leader by a leadership transfer`,
+  reconfiguration: (sid) => `Server ${sid} became the leader by a reconfiguration`,
+  join: (sid) => `This server joined the ensemble, which server ${sid} leads`,
+};
 
 /** These do not keep a stopped server's process alive. */
 const BACKGROUND_TIMERS: Pick<Timers, 'after'> = {
@@ -43,8 +52,8 @@ export class EventLog {
   private readonly wallMs: () => number;
   private readonly boardEvents: PeerEvent[] = [];
   private readonly warnings: PeerEvent[] = [];
-  /** Offline events that are retracted if the server joins the leader within `JOIN_GRACE_MS`. */
-  private readonly retractable = new WeakSet<PeerEvent>();
+  /** Offline events that are retracted if the server joins the leader soon after this time. */
+  private readonly retractable = new WeakMap<PeerEvent, number>();
   private sid: number | null = null;
   private leaderSid: number | null = null;
   private members: readonly ServerSpec[] | null = null;
@@ -108,27 +117,27 @@ export class EventLog {
 
   /** Records that this server stops. Faults and elections during the shutdown are not recorded. */
   recordStop(sid: number, reason: string): void {
-    // After a halt, `recordBoards` has already recorded a `stopped` event; replace that event.
+    // After a halt, `recordState` has already recorded a `stopped` event; replace that event.
     const last = this.boardEvents.at(-1);
     if (!this.isStopped && last?.type === 'stopped' && last.sid === sid) this.boardEvents.pop();
     this.record('stopped', sid, `This server stopped: ${reason}`);
     this.isStopped = true;
   }
 
-  /** `incarnations` has the id of each server's latest incarnation. */
-  recordBoards(
-    { boards, leaderSid }: EnsembleView,
-    incarnations?: ReadonlyMap<number, string>,
-  ): void {
-    this.servers.onBoards(boards, incarnations);
+  /** Call when this server begins or ceases to serve. */
+  recordRole({ pending, records }: Pick<ElectionLog, 'pending' | 'records'>): void {
     const previous = this.leaderSid;
-    this.leaderSid = leaderSid;
-    if (leaderSid === previous) return;
-    if (leaderSid !== null) {
-      this.record('elected', leaderSid, `Server ${leaderSid} was elected leader`);
-    } else {
-      const text = `Server ${previous} is no longer the leader; election started`;
-      this.record('leaderLost', previous, text);
+    const election = pending === null ? records.at(-1) : undefined;
+    this.leaderSid = election?.leader ?? null;
+    if (election !== undefined) {
+      const { leader, epoch, outcome } = election;
+      const details = outcome === 'join' ? ({ epoch, hasJoined: true } as const) : { epoch };
+      this.record('elected', leader, OUTCOME_TEXTS[outcome](leader), details);
+    } else if (pending !== null && previous !== null) {
+      // The others may still have this leader.
+      const loss = previous === this.sid ? 'stopped leading' : 'lost its leader';
+      this.record('leaderLost', previous, `This server ${loss}: ${redact(pending.cause)}`);
+      this.servers.onLeaderLost(this.sid, previous, pending.detectionMs ?? 0);
     }
   }
 
@@ -159,8 +168,8 @@ export class EventLog {
   }: StateChange): void {
     if (previous === 'offline' && this.retractOffline(sid) && state === 'online') return;
     const text = `Server ${sid} ${STATE_TEXTS[state]}${reason === '' ? '' : `: ${reason}`}`;
-    const event = this.record(state, sid, text, timeMs);
-    if (isLeaderReportOnly) this.retractable.add(event);
+    const event = this.record(state, sid, text, { timeMs });
+    if (isLeaderReportOnly) this.retractable.set(event, this.wallMs());
   }
 
   /** Retracts an offline event if the board was only slow to join a new leader. */
@@ -168,10 +177,10 @@ export class EventLog {
     const { boardEvents } = this;
     const offline = boardEvents.findLast((it) => it.type === 'offline' && it.sid === sid);
     const election = boardEvents.findLast(({ kind }) => kind === 'election');
-    const isRecent = (event?: PeerEvent): boolean =>
-      event !== undefined && this.wallMs() - event.timeMs < JOIN_GRACE_MS;
-    if (offline === undefined || !this.retractable.has(offline)) return false;
-    if (!isRecent(offline) || !isRecent(election)) return false;
+    const isRecent = (timeMs?: number): boolean =>
+      timeMs !== undefined && this.wallMs() - timeMs < JOIN_GRACE_MS;
+    if (offline === undefined) return false;
+    if (!isRecent(this.retractable.get(offline)) || !isRecent(election?.timeMs)) return false;
     boardEvents.splice(boardEvents.indexOf(offline), 1);
     this.serial += 1;
     return true;
@@ -181,11 +190,12 @@ export class EventLog {
     type: EventType,
     sid: number | null,
     fullText: string,
-    timeMs = this.wallMs(),
+    details: Partial<PeerEvent> = {},
   ): PeerEvent {
     const text = fullText.slice(0, TEXT_CHARS_MAX);
     const kind = EVENT_KINDS[type];
-    const event = { timeMs, kind, text, count: 1, type, ...(sid !== null && { sid }) };
+    const subject = sid === null ? {} : { sid };
+    const event = { timeMs: this.wallMs(), kind, text, count: 1, type, ...subject, ...details };
     if (!this.isStopped) this.add(this.boardEvents, event);
     return event;
   }

@@ -33,6 +33,10 @@ export interface PeerEvent {
   readonly sid?: number;
   /** For a stop that was inferred at the next start: it happened between this time and `timeMs`. */
   readonly afterMs?: number;
+  /** For `elected`, since 0.7.0. */
+  readonly epoch?: number;
+  /** For `elected`: this server joined a leader that had been elected earlier. */
+  readonly hasJoined?: true;
 }
 
 export interface RefusalSource {

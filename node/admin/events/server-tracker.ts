@@ -10,6 +10,9 @@ import type { Cancel, Timers } from '../../core/clock.ts';
 /** How long a live server may take to reconnect after losing its election connection. */
 const RECONNECT_GRACE_MS = 2000;
 
+/** A server that is found offline this soon after the loss of the leader may have caused it. */
+const CAUSE_WINDOW_MS = 30_000;
+
 export type ServerState = 'online' | 'offline' | 'stopped' | 'degraded';
 
 export interface StateChange {
@@ -31,6 +34,8 @@ interface TrackedServer {
    * newer one, and that must not count as another restart.
    */
   incarnations: readonly string[];
+  /** When this server lost its leader, or last heard from it. Null after a sign of life. */
+  silentSinceMs: number | null;
   /** Set from the loss of its election connection until its next vote. */
   lostLink: { readonly atMs: number; readonly cancel: Cancel; isConfirmed: boolean } | null;
 }
@@ -63,6 +68,7 @@ export class ServerTracker {
         board,
         state: undefined,
         incarnations: [],
+        silentSinceMs: null,
         lostLink: null,
       };
       this.servers.set(board.sid, server);
@@ -77,6 +83,7 @@ export class ServerTracker {
       server.board = board;
       this.checkIncarnation(server, incarnations?.get(board.sid));
       this.update(server);
+      if (isServingRole(board.role)) server.silentSinceMs = null;
     }
   }
 
@@ -86,9 +93,19 @@ export class ServerTracker {
     this.checkIncarnation(server, incarnation);
     server.lostLink?.cancel();
     server.lostLink = null;
+    server.silentSinceMs = null;
     // A vote counts as recovery only if no leader reports on this server (`isSpare` is null).
     // Otherwise the server must join that leader first.
     if (server.state === 'offline' && server.board.isSpare === null) this.set(server, 'online');
+  }
+
+  /** A failure is confirmed only after the election that it causes, so it must be backdated. */
+  onLeaderLost(ownSid: number | null, leaderSid: number, silenceMs: number): void {
+    for (const [sid, server] of this.servers) {
+      const isSilent = server.silentSinceMs !== null && this.isRecent(server.silentSinceMs);
+      if (isSilent || sid === ownSid) continue;
+      server.silentSinceMs = this.wallMs() - 1 - (sid === leaderSid ? silenceMs : 0);
+    }
   }
 
   onLinkDown(sid: number): void {
@@ -143,6 +160,16 @@ export class ServerTracker {
     const usesLinkLossTime = state === 'offline' && lostLink?.isConfirmed === false;
     const timeMs = usesLinkLossTime ? lostLink.atMs : this.wallMs();
     const defaults = { reason: '', timeMs, isLeaderReportOnly: false };
-    this.onChange({ sid: board.sid, state, previous, ...defaults, ...details });
+    const change = { sid: board.sid, state, previous, ...defaults, ...details };
+    const { silentSinceMs: sinceMs } = server;
+    const isDown = state === 'offline' || state === 'stopped';
+    if (isDown && sinceMs !== null && this.isRecent(sinceMs))
+      change.timeMs = Math.min(change.timeMs, sinceMs);
+    server.silentSinceMs = null;
+    this.onChange(change);
+  }
+
+  private isRecent(timeMs: number): boolean {
+    return this.wallMs() - timeMs < CAUSE_WINDOW_MS;
   }
 }

@@ -1,6 +1,7 @@
 /** The web UI's dependencies. */
 
 import type { Verdict } from '../../core/boards/finding.ts';
+import type { ElectionSource } from '../../core/elections/election-story.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { InProcessClients } from '../../sessions/in-process-clients.ts';
 import type { EventLog } from '../events/event-log.ts';
@@ -15,6 +16,7 @@ export interface WebUiDependencies {
   readonly health: {
     verdict(isLoggedIn: boolean): Verdict;
     awaitVerdict(isLoggedIn: boolean): Promise<Verdict>;
+    otherElections(): Promise<ReadonlyMap<number, ElectionSource>>;
   };
   readonly events: EventLog;
   readonly changes: ChangeLog;

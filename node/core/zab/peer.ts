@@ -6,6 +6,7 @@
  * A peer must never read a clock, use randomness, do I/O, or output a promise (an ACK or ACKEPOCH)
  * before its write is durable. After `halt` or `stop`, it ignores all inputs.
  */
+
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import { NO_VOTE_WARNING, reportsTransactions } from './amnesia.ts';
@@ -20,6 +21,7 @@ import {
   type ElectionConfig,
   NOTIFICATION_VERSION,
 } from './election/election.ts';
+import { ElectionLog } from './election/election-log.ts';
 import { LeaderProbe } from './election/leader-probe.ts';
 import { ResendLimit } from './election/resend-limit.ts';
 import { Supporters } from './election/supporters.ts';
@@ -63,6 +65,7 @@ const BLOCKED_WARNING_MS = 3000;
 const DISCOVERY_WAIT_MS = 1000;
 
 export class ZabPeer {
+  readonly elections: ElectionLog;
   private readonly ctx: ZabContext;
   private probe: LeaderProbe | null = null;
   private election: Election | null = null;
@@ -102,6 +105,7 @@ export class ZabPeer {
     this.exchange = configurations === null ? null : new ConfigExchange(this.ctx, configurations);
     const { config } = this.ctx;
     this.vote = this.ownVote();
+    this.elections = new ElectionLog(this.ctx);
     this.undialable = new UndialableLeaders(this.ctx);
     this.candidacy = new Candidacy(this.ctx, this.disconnectedSids, this.undialable);
     this.incarnations = new PeerIncarnations(config);
@@ -292,6 +296,8 @@ export class ZabPeer {
     this.route(input);
     if (hasSuspensionEnded) this.tick();
     const role = this.leader ?? this.learner;
+    if (this.elections.pending !== null && this.isServing)
+      this.elections.end(this.leaderSid, this.epoch, this.learner?.lastSync ?? null);
     if (role !== null && role.abandonReason !== null) {
       if (role.designatedLeader !== null) this.rejoin(role.designatedLeader, role.abandonReason);
       else if (role.successor === null) this.startElection(role.abandonReason);
@@ -466,6 +472,7 @@ export class ZabPeer {
     // ignore any stale notification that still names it as the leader.
     const mayLead = this.ctx.mayVote && !this.ctx.mustResync;
     if (!mayLead && notification.leader === this.ctx.config.sid) return;
+    this.elections.record(from, notification);
     if (this.election !== null) {
       const successor = detectSuccessor(this.ctx, from, notification);
       this.finishElection(successor ?? this.election.receive(from, notification, this.ctx.nowMs));
@@ -669,6 +676,7 @@ export class ZabPeer {
     this.voteRound = elected.electionEpoch;
     this.round = Math.max(this.round, elected.electionEpoch);
     this.election = null;
+    this.elections.decide('vote', elected.supporters);
     const isLeader = elected.vote.leader === config.sid;
     this.ctx.log('info', isLeader ? 'elected leader' : `following server ${elected.vote.leader}`, {
       electionEpoch: elected.electionEpoch,
@@ -685,6 +693,7 @@ export class ZabPeer {
     const { config, history } = this.ctx;
     this.ctx.log('info', `server ${sid} is now the leader: ${reason}`, { epoch });
     this.leaveRole(reason);
+    this.elections.decide('transfer');
     this.ctx.put({ type: 'role', role: 'looking', leader: -1, epoch: 0 });
     this.vote = { leader: sid, zxid: history.last, peerEpoch: epoch };
     if (sid === config.sid) this.lead(epoch);
@@ -701,6 +710,7 @@ export class ZabPeer {
     if (isLeader && (!ctx.mayVote || ctx.mustResync)) return this.startElection(reason);
     ctx.log('info', `${isLeader ? 'leading' : `joining server ${leader}`}: ${reason}`);
     this.leaveRole(reason);
+    this.elections.decide('reconfiguration');
     ctx.closeSuccessorLink(reason);
     ctx.updateRole();
     ctx.put({ type: 'role', role: 'looking', leader: -1, epoch: 0 });
@@ -786,12 +796,22 @@ export class ZabPeer {
     const isDeclining = this.candidacy.isDeclining && this.ctx.mayVote;
     const own = !isVoter || isDeclining ? NO_VOTE : this.vote;
     const { nowMs } = this.ctx;
-    const { electionConfig, round, disconnectedSids, notify } = this;
+    const { electionConfig, round, disconnectedSids, elections } = this;
+    if (isVoter && !this.ctx.mayVote) elections.stand(round, null, 'it may have lost data');
+    else if (isVoter) elections.stand(round, this.vote, this.candidacy.declineReason);
+    const early = this.earlyVotes.take(nowMs);
+    for (const [from, notification] of early) elections.record(from, notification);
+    const notify = (to: number, notification: Notification): void => {
+      elections.record(config.sid, notification);
+      this.notify(to, notification);
+    };
     this.election = new Election(electionConfig, round, own, nowMs, disconnectedSids, notify);
-    this.finishElection(this.election.begin(nowMs, this.earlyVotes.take(nowMs)));
+    this.finishElection(this.election.begin(nowMs, early));
   }
 
   private leaveRole(reason: string): void {
+    const silenceMs = this.learner?.monitor.silenceMs ?? null;
+    this.elections.begin(reason, this.isServing ? this.leaderSid : null, silenceMs);
     this.undialable.endAttempt(this.learner?.hasDialed ?? true, this.isServing);
     if (this.isServing) {
       this.candidacy.onLeaderFound();

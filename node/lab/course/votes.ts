@@ -1,10 +1,21 @@
 /** Checks and diagrams an election, based on the notifications that the servers received. */
-import { isGreaterVote, PeerState, type Vote } from '../../core/zab/election/vote.ts';
-import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
+import type { MessageStep } from '../../core/elections/sequence-diagram.ts';
+import {
+  createVoteFormatter,
+  describeDifference,
+  type FormatVote,
+} from '../../core/elections/vote-diagram.ts';
+import {
+  isGreaterVote,
+  isSameCandidacy,
+  PeerState,
+  type Vote,
+} from '../../core/zab/election/vote.ts';
+import { formatZxid } from '../../core/zxid.ts';
 import type { CapturedVote } from '../boards/boards.ts';
 import { createFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { MessageStep, SequenceFigure } from '../report/figure.ts';
+import type { SequenceFigure } from '../report/figure.ts';
 import { pluralize } from '../report/format.ts';
 
 export interface ElectionRecord {
@@ -18,7 +29,7 @@ export interface ElectionRecord {
 export function checkWinner(election: ElectionRecord): Finding {
   const { leader } = election;
   const votes = votesOf(election);
-  const formatVote = createVoteFormatter(votes);
+  const formatVote = createVoteFormatter(votes.map(({ notification }) => notification));
   const support = votes.filter(({ notification }) => notification.leader === leader);
   const winner = support[0]?.notification;
   if (winner === undefined) {
@@ -43,7 +54,7 @@ export function checkWinner(election: ElectionRecord): Finding {
 /** Compares votes per link, because only within a link do they arrive in send order. */
 export function checkVoteChanges(election: ElectionRecord): Finding {
   const votes = votesOf(election);
-  const formatVote = createVoteFormatter(votes);
+  const formatVote = createVoteFormatter(votes.map(({ notification }) => notification));
   const changes = new Set<string>();
   const violations = new Set<string>();
   for (const [index, { from, to, notification }] of votes.entries()) {
@@ -61,7 +72,7 @@ export function checkVoteChanges(election: ElectionRecord): Finding {
 export function createElectionDiagram(election: ElectionRecord): SequenceFigure {
   const { boards, leader } = election;
   const votes = votesOf(election);
-  const formatVote = createVoteFormatter(votes);
+  const formatVote = createVoteFormatter(votes.map(({ notification }) => notification));
   const localStep = (board: number, label: string, remark: string): MessageStep => {
     const party = boards.indexOf(board);
     return { from: party, to: party, label, remark, isStressed: label === 'leads' };
@@ -109,16 +120,10 @@ export function createElectionDiagram(election: ElectionRecord): SequenceFigure 
   };
 }
 
-type FormatVote = (vote: Vote) => string;
-
 function compareText(vote: Vote, current: Vote, board: number, formatVote: FormatVote): string {
-  if (isSameVote(vote, current)) return `The same as board ${board}'s vote.`;
-  const [rank, direction] = isGreaterVote(vote, current)
-    ? ['Better', 'higher']
-    : ['Worse', 'lower'];
-  let reason = `the same zxid, a ${direction} id`;
-  if (vote.peerEpoch !== current.peerEpoch) reason = `a ${direction} epoch`;
-  else if (vote.zxid !== current.zxid) reason = `a ${direction} zxid`;
+  if (isSameCandidacy(vote, current)) return `The same as board ${board}'s vote.`;
+  const rank = isGreaterVote(vote, current) ? 'Better' : 'Worse';
+  const reason = describeDifference(vote, current);
   return `${rank} than board ${board}'s ${formatVote(current)}: ${reason}.`;
 }
 
@@ -133,22 +138,11 @@ function votesOf({ received, boards }: ElectionRecord): CapturedVote[] {
     ({ notification }) => notification.electionEpoch === round,
   )) {
     const previous = lastOnLink(votes, vote.from, vote.to);
-    if (previous === undefined || !isSameVote(previous, vote.notification)) votes.push(vote);
+    if (previous === undefined || !isSameCandidacy(previous, vote.notification)) votes.push(vote);
   }
   return votes;
 }
 
 function lastOnLink(votes: readonly CapturedVote[], from: number, to: number): Vote | undefined {
   return votes.findLast((vote) => vote.from === from && vote.to === to)?.notification;
-}
-
-function isSameVote(a: Vote, b: Vote): boolean {
-  return !isGreaterVote(a, b) && !isGreaterVote(b, a);
-}
-
-/** Uses the textbook notation `(1, 6)` if all zxids have the same epoch. */
-function createVoteFormatter(votes: readonly CapturedVote[]): FormatVote {
-  const epochs = new Set(votes.map(({ notification }) => epochOf(notification.zxid)));
-  return ({ leader, zxid }) =>
-    `(${leader}, ${epochs.size > 1 ? formatZxid(zxid) : counterOf(zxid)})`;
 }

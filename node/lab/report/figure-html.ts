@@ -1,5 +1,11 @@
 /** Renders figures as HTML: tables, line charts and sequence diagrams. */
-import type { Curve, Figure, MessageStep, SequenceFigure } from './figure.ts';
+import {
+  arrowsOf,
+  decisionStyle,
+  type MessageStep,
+  type SequenceDiagram,
+} from '../../core/elections/sequence-diagram.ts';
+import type { Curve, Figure } from './figure.ts';
 import { type Html, html, percent, table } from './html.ts';
 import { renderTimeAxis } from './time-axis.ts';
 
@@ -49,7 +55,7 @@ function renderLineChart(curves: readonly Curve[], durationMs: number): Html {
     </ul>`;
 }
 
-function renderSequenceDiagram({ parties, steps }: SequenceFigure): Html {
+export function renderSequenceDiagram({ parties, steps }: SequenceDiagram): Html {
   return html`<div class="messages" style="--parties:${parties.length}">
     <div class="step">
       <div class="parties">${parties.map((name) => html`<b>${name}</b>`)}</div></div>
@@ -58,14 +64,15 @@ function renderSequenceDiagram({ parties, steps }: SequenceFigure): Html {
 }
 
 function renderStep(step: MessageStep, parties: readonly string[]): Html {
-  const { from, to, label, remark, isStressed } = step;
-  const left = percent((Math.min(from, to) + 0.5) / parties.length);
-  const width = percent(Math.abs(to - from) / parties.length);
-  const mark =
-    from === to
-      ? html`<span class="decision" style="left:${left}">${label}</span>`
-      : html`<span class="arrow ${from < to ? 'right' : 'left'}" style="left:${left};width:${width}"
-          title="${`${parties[from]} to ${parties[to]}`}"><span>${label}</span></span>`;
+  const { from, to, receivers = [], label, remark, isStressed } = step;
+  const arrows = arrowsOf(step, parties).map(
+    ({ direction, style, title }) => html`<span class="arrow ${direction}" style="${style}"
+      title="${title}">${from !== to && html`<span>${label}</span>`}</span>`,
+  );
+  const decision = html`<span class="decision"
+    style="${decisionStyle(step, parties)}">${label}</span>`;
   return html`<div class="step${isStressed && ' stressed'}">
-    <div class="lifelines">${mark}</div><p>${remark}</p></div>`;
+    <div class="lifelines${receivers.length > 0 && ' sent'}">
+      ${arrows}${from === to && decision}</div>
+    <p>${remark}</p></div>`;
 }

@@ -2,6 +2,8 @@
  * Figures are the tables, charts and sequence diagrams that a workload adds to its report. They are
  * plain data, so they are included in `--json` (as `exhibits`) and workloads never generate HTML.
  */
+import type { SequenceDiagram } from '../../core/elections/sequence-diagram.ts';
+
 export type Figure = TableFigure | LineChartFigure | SequenceFigure;
 
 interface Titled {
@@ -28,18 +30,6 @@ export interface Curve {
   readonly points: readonly (readonly [atMs: number, value: number])[];
 }
 
-/** A sequence diagram: a column per party, a row per step. `isStressed` highlights a step. */
-export interface SequenceFigure extends Titled {
+export interface SequenceFigure extends Titled, SequenceDiagram {
   readonly type: 'messages';
-  readonly parties: readonly string[];
-  readonly steps: readonly MessageStep[];
-}
-
-export interface MessageStep {
-  /** Indexes into `parties`. If `from` equals `to`, the step is a local decision. */
-  readonly from: number;
-  readonly to: number;
-  readonly label: string;
-  readonly remark: string;
-  readonly isStressed: boolean;
 }

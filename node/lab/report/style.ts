@@ -139,7 +139,7 @@ const FIGURES = html`
   .step.stressed { color: var(--blue); font-weight: 700 }
   .parties { display: flex; gap: .3rem; text-align: center; color: var(--text) }
   .parties b { flex: 1; padding: .3rem 0; border-radius: .3rem; background: var(--grey-bg) }
-  .lifelines { position: relative; min-height: 2.2rem;
+  .lifelines { position: relative; min-height: 2.2rem; container-type: inline-size;
     background: linear-gradient(90deg, transparent calc(50% - 1px), var(--rule) 0 calc(50% + 1px),
       transparent 0) 0 0 / calc(100% / var(--parties)) }
   .arrow { position: absolute; top: .2rem; border-bottom: 2px solid; text-align: center;
@@ -149,8 +149,17 @@ const FIGURES = html`
     border-block: .3rem solid transparent }
   .right::after { right: -1px; border-left: .6rem solid }
   .left::after { left: -1px; border-right: .6rem solid }
-  .decision { position: absolute; top: .35rem; translate: -50%; padding: 0 .5rem; border: 2px solid;
+  .decision { position: absolute; top: .35rem; padding: 0 .5rem; border: 2px solid;
     border-radius: 1rem; background: var(--card); white-space: nowrap }
+  .sent { min-height: 3rem }
+  .sent .arrow { top: 2.35rem }
+  .sent .arrow::before { content: ""; position: absolute; bottom: 0; height: .6rem;
+    border-left: 2px solid }
+  .sent .right::before { left: -1px }
+  .sent .left::before { right: -1px }
+  .election + .election { border-top: 1px solid var(--rule) }
+  .election > summary { color: inherit; font-size: 1rem; padding: .5rem 0 }
+  .election .messages, .election > .lines { margin: .6rem 0 }
   @media (max-width: 50rem) { .step { font-size: .75rem; text-align: center; margin: .6rem 0 } }
   @media (min-width: 50rem) { .step { grid-template-columns: 1fr 1fr } }
 `;

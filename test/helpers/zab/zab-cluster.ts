@@ -179,7 +179,7 @@ export class ZabCluster {
     );
   }
 
-  private input(node: ClusterNode, received: Input): void {
+  input(node: ClusterNode, received: Input): void {
     if (node.peer === null) return;
     const input = this.options.legacy?.has(node.sid) === true ? withoutLists(received) : received;
     const { peer, incarnation } = node;

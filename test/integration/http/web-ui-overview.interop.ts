@@ -93,6 +93,24 @@ interopTest('the overview of the web UI', ['chromium'], async (t) => {
     assert.equal(await link.getAttribute('href'), await urlOf(other));
   });
 
+  await t.test("labels a board's hardware", async (t) => {
+    const reader = await BrowserUser.open(t, browser, user.base, PHONE);
+    const response = await otherApi.get('boards');
+    response.boards[0].facts = {
+      model: 'Raspberry Pi 4 Model B Rev 1.4',
+      memory: '1.9 GB (1.6 free)',
+      disk: '/ 31 GB (26 free), /boot/firmware 0.5 GB (0.5 free)',
+    };
+    const body = `event: update\ndata: ${JSON.stringify({ boards: response })}\n\n`;
+    await reader.page.route('**/api/live*', (it) =>
+      it.fulfill({ contentType: 'text/event-stream', body }),
+    );
+    await reader.page.reload();
+    await reader.page.getByText('Raspberry Pi 4').click();
+    await reader.expectText('/ 31 GB (26 free) /boot/firmware', 'dt:text("Disks") + dd');
+    await reader.page.screenshot({ path: '/tmp/hw.png', fullPage: true });
+  });
+
   await t.test("draws another server's load live", async () => {
     await user.expectText(/^[1-9]/, '[aria-label="Writes"] .figure b');
     await user.expectText(/^[1-9]/, '[aria-label="Reads"] .figure b');

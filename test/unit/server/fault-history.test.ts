@@ -10,7 +10,7 @@ import { OsDisk } from '../../../node/log/os-disk.ts';
 import { createLogger } from '../../../node/runtime/logger.ts';
 import { FaultHistory } from '../../../node/server/fault-history.ts';
 import { inferStop, type PreviousRun } from '../../../node/server/previous-run.ts';
-import { board, ensemble } from '../../helpers/boards/board-views.ts';
+import { board } from '../../helpers/boards/board-views.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -41,7 +41,7 @@ function newBoard() {
     };
     const degrade = (reason: string): void => {
       for (const health of ['sound', 'degraded'] as const)
-        events.recordBoards(ensemble({ leaderSid: 2, boards: [board(2, { health, reason })] }));
+        events.servers.onBoards([board(2, { health, reason })]);
     };
     const texts = (): string[] => events.newestFirst().map(({ text }) => text);
     return { history, log, runFor, degrade, texts };

@@ -1,5 +1,10 @@
 /** The routes under `api/`, by name and method. docs/reference/http-api.md describes each. */
+
+import { tellElection } from '../../../core/elections/election-story.ts';
+import { serverName } from '../../../core/elections/election-text.ts';
+import type { ElectionStory } from '../../../core/elections/story-types.ts';
 import { HttpError } from '../../../http/http-error.ts';
+import { redactElection } from '../../events/event-format.ts';
 import type { BoardsResponse, CurrentUser, EventsResponse } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 import { buildBoardsResponse } from '../queries/boards.ts';
@@ -19,6 +24,7 @@ export const API_ROUTES: RouteTable = {
   me: { GET: getMe },
   boards: { GET: getBoards },
   events: { GET: getEvents },
+  election: { GET: getElection },
   samples: { GET: ({ ui }) => ui.samples.newest() },
   live: { GET: openStream },
   znode: { GET: getZnode, PUT: createZnode },
@@ -53,6 +59,22 @@ async function getBoards({ caller, ui }: ApiCall): Promise<BoardsResponse> {
 function getEvents({ caller, ui: { events } }: ApiCall): EventsResponse {
   const refusals = events.refusals.newestFirst(caller.user !== null);
   return { events: events.newestFirst(), refusals };
+}
+
+async function getElection(call: ApiCall): Promise<ElectionStory> {
+  const [epoch = 0, leader = 0] = ['epoch', 'leader'].map((name) => {
+    const text = call.requireParam(name);
+    if (/^\d{1,15}$/.test(text)) return Number(text);
+    throw new HttpError(400, `The parameter ${name} must be a number, from an event's fields.`);
+  });
+  const { runtime, health } = call.ui;
+  const others = await health.otherElections();
+  const own = runtime.peer.elections.records.map(redactElection);
+  return tellElection(
+    { epoch, leader },
+    new Map([...others, [runtime.config.sid, own]]),
+    serverName,
+  );
 }
 
 /** An invalid path is treated as a missing znode, so the stream still delivers board state. */

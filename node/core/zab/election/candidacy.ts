@@ -73,9 +73,16 @@ export class Candidacy {
   }
 
   private get mayLead(): boolean {
+    return this.declineReason === '';
+  }
+
+  /** Why this peer would decline to lead now; empty if it would not. */
+  get declineReason(): string {
     const { nowMs, appendOverdueAtMs, mustResync, members } = this.ctx;
-    if (mustResync || nowMs < this.declinesUntilMs || nowMs >= appendOverdueAtMs) return false;
-    if (this.undialable.isSuspended(this.ctx.config.sid)) return false;
+    if (mustResync) return 'its tree may be corrupt';
+    if (nowMs < this.declinesUntilMs) return 'it has just transferred leadership';
+    if (nowMs >= appendOverdueAtMs) return 'its disk is stalled';
+    if (this.undialable.isSuspended(this.ctx.config.sid)) return 'no follower could connect to it';
     // Servers with the old zoo.cfg ignore votes for a new voter. If the updated servers voted
     // for it, the vote could split so that no candidate gets a quorum. This does not apply to a
     // reconfiguration, which announces its new voters to all servers.
@@ -85,11 +92,11 @@ export class Candidacy {
       !isReconfigPending &&
       !(this.isFallbackCandidate && members.isElectable(this.disconnectedSids))
     )
-      return false;
-    if (!this.isBoardDegraded || this.isFallbackCandidate) return true;
+      return 'it is a new voter';
+    if (!this.isBoardDegraded || this.isFallbackCandidate) return '';
     // Lead despite a degraded board if this peer alone is a quorum: there may be no other voter.
     const { sid, verifier } = this.ctx.config;
-    return verifier.containsQuorum(new Set([sid]));
+    return verifier.containsQuorum(new Set([sid])) ? '' : 'its board is degraded';
   }
 }
 

@@ -51,6 +51,11 @@ export function isGreaterVote(a: Vote, b: Vote): boolean {
   return a.leader > b.leader;
 }
 
+/** Null stands for no candidate. */
+export function isSameCandidacy(a: Vote | null, b: Vote | null): boolean {
+  return a?.leader === b?.leader && a?.zxid === b?.zxid && a?.peerEpoch === b?.peerEpoch;
+}
+
 /** The two values by which Zab's discovery phase compares the histories of peers. */
 export interface HistorySummary {
   readonly currentEpoch: number;

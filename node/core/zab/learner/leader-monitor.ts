@@ -107,6 +107,10 @@ export class LeaderMonitor {
     if (timeout !== null) ctx.send(link, { type: 'timeout', timeout });
   }
 
+  get silenceMs(): number {
+    return this.ctx.nowMs - this.lastReceivedMs;
+  }
+
   /** The time since LEADERINFO; negative before it. */
   get joiningMs(): number {
     return this.lastReceivedMs - this.informedAtMs;

@@ -7,6 +7,7 @@
  * committed transactions, so no part of a synchronization reaches the tree before UPTODATE.
  */
 
+import type { CatchUp } from '../../elections/election-record.ts';
 import { invariant } from '../../invariant.ts';
 import { epochOf, formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
 import { handleDataLoss, hasLostData } from '../amnesia.ts';
@@ -59,6 +60,8 @@ export class Learner {
   private epoch = 0;
   readonly monitor: LeaderMonitor;
   private sync: Synchronization | null = null;
+  /** The completed synchronization. */
+  lastSync: CatchUp | null = null;
   private installToken = -1;
   private storedPercent = 0;
   private readonly acks: LearnerAcks;
@@ -576,6 +579,7 @@ export class Learner {
   private join(sync: Synchronization): void {
     const { history } = this.ctx;
     this.advance('preparing', 'logging');
+    this.lastSync = sync.summarize(history);
     join(this.ctx, sync, this.epoch, () => this.joined());
     for (const entry of sync.pendingEntries()) this.acks.append([entry]);
     const reported = sync.mode === 'diff' ? (history.floor(sync.zxid) ?? 0) : sync.committed;

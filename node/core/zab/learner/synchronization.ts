@@ -2,6 +2,7 @@
  * The learner side of synchronization. `Synchronization` collects what the leader sends, and `join`
  * writes it in one append: the history, then currentEpoch.
  */
+import type { CatchUp } from '../../elections/election-record.ts';
 import { counterOf, epochOf, type Zxid } from '../../zxid.ts';
 import { takeFirstStartRecords } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
@@ -43,6 +44,12 @@ export class Synchronization {
   /** The zxid of the last COMMIT, or of what was committed before the entries. */
   get committed(): Zxid {
     return this.committedZxid;
+  }
+
+  /** A leader also sends TRUNC to a learner that has nothing to discard. */
+  summarize({ last }: History): CatchUp {
+    const mode = this.mode === 'trunc' && this.base === last ? 'diff' : this.mode;
+    return { mode, txns: this.entries.length };
   }
 
   /** An estimate for a DIFF, which misses the rest of any earlier epoch. */

@@ -1,15 +1,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decodeHistory, encodeHistory } from '../../../../node/admin/events/event-format.ts';
 import { EventLog } from '../../../../node/admin/events/event-log.ts';
 import type { ServerSpec } from '../../../../node/config/peer-config.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
+import type { ElectionRecord, Outcome } from '../../../../node/core/elections/election-record.ts';
 import { countRefusal } from '../../../../node/core/log-sink.ts';
 import { createLogger } from '../../../../node/runtime/logger.ts';
-import { board, ensemble, UNKNOWN_BOARD } from '../../../helpers/boards/board-views.ts';
+import { board, UNKNOWN_BOARD } from '../../../helpers/boards/board-views.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 
 const OFFLINE = { role: 'offline', health: null } as const;
 const NO_LEADER = { ...UNKNOWN_BOARD, isSpare: null };
+const LOST = {
+  pending: { cause: 'leader 2 did not respond', formerLeader: 2, detectionMs: 500 },
+  records: [],
+};
+
+function ledBy(leader: number, outcome: Outcome = 'vote') {
+  return { pending: null, records: [{ leader, epoch: 7, outcome } as ElectionRecord] };
+}
 
 /** The events of server 1, starting with a healthy ensemble that server 2 leads. */
 function startEvents() {
@@ -17,7 +27,7 @@ function startEvents() {
   const events = new EventLog(() => clock.wallMs(), clock);
   const observe = (leaderSid: number | null, third: Partial<BoardView> = {}, boot = 'a'): void => {
     const boards = [board(1), board(2, leaderSid === null ? NO_LEADER : {}), board(3, third)];
-    events.recordBoards(ensemble({ leaderSid, boards }), new Map([[3, boot]]));
+    events.servers.onBoards(boards, new Map([[3, boot]]));
   };
   observe(2);
   clock.time.runFor(10_000);
@@ -32,6 +42,7 @@ function startEvents() {
 
 test('faults and elections are recorded once, and joining late is not a fault', () => {
   let nowMs = 0;
+  let knownLeader: number | null = null;
   const events = new EventLog(() => nowMs);
   const observe = (
     afterMs: number,
@@ -39,7 +50,9 @@ test('faults and elections are recorded once, and joining late is not a fault', 
     third: Partial<BoardView> = {},
   ): void => {
     nowMs += afterMs;
-    events.recordBoards(ensemble({ leaderSid, boards: [board(1), board(2), board(3, third)] }));
+    events.servers.onBoards([board(1), board(2), board(3, third)]);
+    if (leaderSid !== knownLeader) events.recordRole(leaderSid === null ? LOST : ledBy(leaderSid));
+    knownLeader = leaderSid;
   };
   observe(0, 2, OFFLINE);
   observe(9000, 2);
@@ -54,11 +67,43 @@ test('faults and elections are recorded once, and joining late is not a fault', 
     events.newestFirst().map(({ text }) => text),
     [
       'Server 1 was elected leader',
-      'Server 2 is no longer the leader; election started',
+      'This server lost its leader: leader 2 did not respond',
       'Server 3 recovered',
       'Server 3 went offline',
       'Server 3 is degraded: 84 °C',
       'Server 2 was elected leader',
+    ],
+  );
+});
+
+test('a server that joins a leader does not report an election, also after its restart', () => {
+  const events = new EventLog(() => 5);
+  events.recordRole(ledBy(2, 'join'));
+  const text = 'This server joined the ensemble, which server 2 leads';
+  const joined = { timeMs: 5, kind: 'election', text, count: 1, type: 'elected', sid: 2 };
+  const { events: stored } = decodeHistory(encodeHistory(1, events.faultHistory()));
+  assert.deepEqual(stored, [{ ...joined, epoch: 7, hasJoined: true }]);
+});
+
+test('failures come before the election that they caused, although they are confirmed later', () => {
+  const { time, events } = startEvents();
+  events.recordRole(ledBy(2));
+  time.runFor(1000);
+  events.recordRole(LOST);
+  time.runFor(100);
+  events.recordRole(ledBy(1));
+  time.runFor(4000);
+  events.servers.onBoards([board(1), board(2, OFFLINE), board(3)]);
+  time.runFor(100);
+  events.servers.onBoards([board(1), board(2, OFFLINE), board(3, OFFLINE)]);
+  assert.deepEqual(
+    events.faultHistory().map(({ type, sid, timeMs }) => `${type} ${sid} at ${timeMs}`),
+    [
+      'elected 2 at 10000',
+      'offline 2 at 10499',
+      'leaderLost 2 at 11000',
+      'elected 1 at 11100',
+      'offline 3 at 15200',
     ],
   );
 });
@@ -128,7 +173,7 @@ test('a restart is recorded once, however quick it is', () => {
 
 test('a failure from before the start is recorded with the time that the leader reports', () => {
   const events = new EventLog(() => 9000);
-  events.recordBoards(ensemble({ boards: [board(3, { ...OFFLINE, sinceMs: 4000 })] }));
+  events.servers.onBoards([board(3, { ...OFFLINE, sinceMs: 4000 })]);
   assert.equal(events.newestFirst().find(({ type }) => type === 'offline')?.timeMs, 4000);
 });
 
@@ -146,7 +191,7 @@ test('a change of members is an event, and a removed server does not go offline'
     line(2, 'participant'),
     line(4, 'observer'),
   ]);
-  events.recordBoards(ensemble({ boards: [board(1), board(2), board(4)] }));
+  events.servers.onBoards([board(1), board(2), board(4)]);
   time.runFor(60_000);
   assert.deepEqual(ofThird(), []);
   assert.deepEqual(

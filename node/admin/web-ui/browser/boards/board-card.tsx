@@ -28,8 +28,7 @@ export function BoardCard({ board, view, groupKind }: Props): VNode {
   const isOwn = sid === view.askedSid;
   const link = isOwn ? null : webUiLink(board, location.hostname);
   const domains = Object.entries(board.domains).filter(([kind]) => kind !== groupKind);
-  const { supply: _, ...hardware } = board.facts;
-  const place = [host, ...domains.map((it) => it.join(' ')), ...Object.values(hardware)];
+  const place = [host, ...domains.map((it) => it.join(' '))];
   const readings = readingsOf(board, view);
   // Hide the verdict while disconnected: acting on a stale one could break the quorum.
   const verdict = outage.value === null ? takeDownVerdict(board, view) : null;
@@ -61,6 +60,7 @@ export function BoardCard({ board, view, groupKind }: Props): VNode {
           ))}
         </dl>
       )}
+      <Hardware facts={board.facts} />
       {stats === null && tone !== 'bad' && <p class="quiet">{explainMissingStats(board)}</p>}
       {verdict !== null && (
         <p class={`spare ${verdict.tone}`}>
@@ -68,6 +68,27 @@ export function BoardCard({ board, view, groupKind }: Props): VNode {
         </p>
       )}
     </article>
+  );
+}
+
+function Hardware({ facts }: Pick<Board, 'facts'>): VNode | null {
+  const { model, memory, disk, network } = facts;
+  const rows = Object.entries({ Memory: memory, Disks: disk, Network: network }).flatMap(
+    ([name, text]) => (text === undefined ? [] : [{ name, items: text.split(', ') }]),
+  );
+  if (model === undefined && rows.length === 0) return null;
+  return (
+    <details class="hardware">
+      <summary>{printable(model ?? 'Hardware')}</summary>
+      <dl>
+        {rows.map(({ name, items }) => (
+          <>
+            <dt>{name}</dt>
+            <dd>{items.map(printable).join('\n')}</dd>
+          </>
+        ))}
+      </dl>
+    </details>
   );
 }
 

@@ -1,4 +1,4 @@
-/** The overview: the ensemble's health, a card for each board, the charts and the timeline. */
+/** The overview: the ensemble's health, a card for each board, the timeline and the charts. */
 
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
@@ -59,8 +59,8 @@ function Activity({ view }: { readonly view: BoardsResponse }): VNode | null {
         <h2>Activity</h2>
         <RangeChoice />
       </div>
-      <Charts view={view} />
       <Timeline view={view} />
+      <Charts view={view} />
     </>
   );
 }

@@ -1,9 +1,12 @@
 /** Leaders, elections and faults on one time axis, beside the latest of these events. */
+
 import type { VNode } from 'preact';
 import { formatAge } from '../../../../core/boards/board-format.ts';
+import type { PeerEvent } from '../../../events/peer-event.ts';
 import type { BoardsResponse, EventsResponse } from '../../api-types.ts';
 import { rangeMs } from '../charts/charts.tsx';
 import { labelsNeedSeconds, timeTicks, visibleRange } from '../charts/time-axis.ts';
+import { electionOpener } from '../history/election-dialog.tsx';
 import { eventSerial } from '../live.ts';
 import { useFetch } from '../parts/fetch.tsx';
 import { toSentence } from '../parts/format.ts';
@@ -94,17 +97,38 @@ export function Timeline({ view }: { readonly view: BoardsResponse }): VNode | n
             All events
           </a>
         </div>
-        {listed.slice(0, LISTED_EVENTS_MAX).map(({ timeMs, kind, text }) => (
-          <p key={`${timeMs} ${text}`} class={`event ${TONES[kind]}`}>
-            <time class="quiet">
-              {nowMs - timeMs < 86_400_000 ? clockTime(timeMs) : `${formatAge(nowMs - timeMs)} ago`}
-            </time>
-            <span class="dot" />
-            <span>{toSentence(text)}</span>
-          </p>
+        {listed.slice(0, LISTED_EVENTS_MAX).map((event) => (
+          <LatestEvent key={`${event.timeMs} ${event.text}`} event={event} nowMs={nowMs} />
         ))}
       </section>
     </div>
+  );
+}
+
+function LatestEvent({
+  event,
+  nowMs,
+}: {
+  readonly event: PeerEvent;
+  readonly nowMs: number;
+}): VNode {
+  const { timeMs, kind, text } = event;
+  const open = electionOpener(event);
+  return (
+    <p class={`event ${TONES[kind]}`}>
+      <time class="quiet">
+        {nowMs - timeMs < 86_400_000 ? clockTime(timeMs) : `${formatAge(nowMs - timeMs)} ago`}
+      </time>
+      <span class="dot" />
+      <span>
+        {toSentence(text)}{' '}
+        {open && (
+          <button type="button" class="link" onClick={open}>
+            Show why
+          </button>
+        )}
+      </span>
+    </p>
   );
 }
 

@@ -1,4 +1,5 @@
 /** This server's recent faults, elections and warnings, and its refused logins and connections. */
+
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 import type { PeerEvent, RefusalGroup } from '../../../events/peer-event.ts';
@@ -8,11 +9,13 @@ import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { pluralize, toSentence } from '../parts/format.ts';
 import { promptLogin } from '../parts/login.tsx';
 import { Ago, clockTime } from '../parts/time.tsx';
+import { electionOpener } from './election-dialog.tsx';
 
 const LABELS = {
   fault: ['Fault', 'bad'],
   recovery: ['Up', 'good'],
   election: ['Election', 'info'],
+  joined: ['Joined', 'good'],
   members: ['Members', 'info'],
   warning: ['Warning', 'warn'],
 } as const;
@@ -40,7 +43,7 @@ export function EventCards(): VNode {
           {({ events }) => (
             <ul class="rows">
               {events.map((event) => (
-                <EventRow key={`${event.timeMs} ${event.text}`} {...event} />
+                <EventRow key={`${event.timeMs} ${event.text}`} event={event} />
               ))}
             </ul>
           )}
@@ -51,19 +54,31 @@ export function EventCards(): VNode {
   );
 }
 
-function EventRow({ timeMs, kind, type, text, count }: PeerEvent): VNode {
-  const [label, tone] = LABELS[type === 'members' ? type : kind];
+function EventRow({ event }: { readonly event: PeerEvent }): VNode {
+  const { timeMs, kind, type, text, count, hasJoined } = event;
+  const [label, tone] = LABELS[hasJoined ? 'joined' : type === 'members' ? type : kind];
+  const open = electionOpener(event);
+  const content = (
+    <>
+      <span class={`pill ${tone}`}>{label}</span>
+      <span class="text">
+        {toSentence(text)} {count > 1 && <span class="quiet">{count} times</span>}
+        {open && <span class="why">Show why</span>}
+      </span>
+      <span class="quiet age">
+        {clockTime(timeMs)} · <Ago timeMs={timeMs} />
+      </span>
+    </>
+  );
   return (
     <li>
-      <div>
-        <span class={`pill ${tone}`}>{label}</span>
-        <span class="text">
-          {toSentence(text)} {count > 1 && <span class="quiet">{count} times</span>}
-        </span>
-        <span class="quiet age">
-          {clockTime(timeMs)} · <Ago timeMs={timeMs} />
-        </span>
-      </div>
+      {open ? (
+        <button type="button" onClick={open}>
+          {content}
+        </button>
+      ) : (
+        <div>{content}</div>
+      )}
     </li>
   );
 }
