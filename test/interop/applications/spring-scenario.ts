@@ -1,6 +1,8 @@
 /** What the manual says about the Spring example, and its variant with Ribbon and Zuul. */
+
 import assert from 'node:assert/strict';
 import http from 'node:http';
+import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { connect } from '../../../node/library/index.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
@@ -40,8 +42,13 @@ export async function springScenario(trial: Trial): Promise<void> {
   await callAcrossLanguages(trial, gateway, greeters);
 
   const registrations: string[] = [];
+  await client.sync(ROOT);
   for (const service of await client.getChildren(ROOT)) {
-    const ids = await client.getChildren(`${ROOT}/${service}`);
+    // The leader can delete the empty container of a departed service at any time.
+    const ids = await client.getChildren(`${ROOT}/${service}`).catch((error) => {
+      if (error.code !== ErrorCode.noNode) throw error;
+      return [];
+    });
     registrations.push(...ids.map((id) => `${ROOT}/${service}/${id}`));
   }
   assert.equal(registrations.length, 4);
