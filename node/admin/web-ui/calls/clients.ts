@@ -7,7 +7,7 @@ import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import type { Lock, Locks, SessionDetail, Sessions } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 import { findCandidates } from '../queries/lock-finder.ts';
-import { LockReader } from '../queries/locks.ts';
+import { LockQuery } from '../queries/locks.ts';
 import { describeSession, listEphemeralPaths, listSessions } from '../queries/sessions.ts';
 import type { ApiCall } from './call.ts';
 
@@ -42,7 +42,7 @@ export async function getSession(call: ApiCall): Promise<SessionDetail> {
   const paths = await call.scan(size, () => listEphemeralPaths(tree, access, id));
   const candidates = await call.scan(size, () => findCandidates(tree, [[id, null]], access));
   const { locks } = await call.scan(candidates.units, () =>
-    newLockReader(call, listedContendersMax).list(candidates),
+    newLockQuery(call, listedContendersMax).list(candidates),
   );
   return { ...session, paths, locks };
 }
@@ -51,23 +51,23 @@ export async function getLocks(call: ApiCall): Promise<Locks> {
   const text = filterOf(call);
   const candidates = await call.ui.lockFinder.find();
   return await call.scan(candidates.units, () =>
-    newLockReader(call, listedContendersMax).list(candidates, text),
+    newLockQuery(call, listedContendersMax).list(candidates, text),
   );
 }
 
 export async function getLock(call: ApiCall): Promise<{ lock: Lock | null }> {
   const { path } = call;
   const size = call.requireReadable(path).numChildren * WorkUnits.znode;
-  return { lock: await call.scan(size, () => newLockReader(call, rowsMax).read(path)) };
+  return { lock: await call.scan(size, () => newLockQuery(call, rowsMax).read(path)) };
 }
 
-function newLockReader({ tree, access, caller, ui }: ApiCall, contendersMax: number): LockReader {
+function newLockQuery({ tree, access, caller, ui }: ApiCall, contendersMax: number): LockQuery {
   const addressOf = ({ ephemeralOwner }: Znode): string | undefined => {
     if (caller.user === null) return undefined;
     const client = ui.runtime.clients.connectedSession(ephemeralOwner);
     return client && parseRemoteAddress(client.connection.remote);
   };
-  return new LockReader({ tree, access, contendersMax, addressOf });
+  return new LockQuery({ tree, access, contendersMax, addressOf });
 }
 
 function requireLogin({ caller }: ApiCall): void {

@@ -3,13 +3,14 @@
  * of a lock recipe (see lock-layouts.ts). The search reads only the ephemerals. It ignores ACLs, so
  * that all users of the web UI can share one result.
  */
+
+import { parseContenderName } from '../../../core/locks/lock-layouts.ts';
 import type { SessionId } from '../../../core/session-id.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 import type { AccessChecker } from './access-checker.ts';
-import { parseContenderName } from './lock-layouts.ts';
 import { BYTES_PER_UNIT, runScan, type Scan } from './scan.ts';
 
 const PATH_CHARS_MAX = 1_000_000;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AccessChecker } from '../../../../node/admin/web-ui/queries/access-checker.ts';
 import { findCandidates } from '../../../../node/admin/web-ui/queries/lock-finder.ts';
-import { LockReader } from '../../../../node/admin/web-ui/queries/locks.ts';
+import { LockQuery } from '../../../../node/admin/web-ui/queries/locks.ts';
 import type { Scan } from '../../../../node/admin/web-ui/queries/scan.ts';
 import { listEphemeralPaths } from '../../../../node/admin/web-ui/queries/sessions.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
@@ -39,7 +39,7 @@ function setUp(...directories: string[]) {
   };
   const find = () => findCandidates(tree, [[SESSION, null]]);
   const list = (access = ANONYMOUS, text = '') => {
-    const reader = new LockReader({ tree, access, contendersMax: 3, addressOf: () => undefined });
+    const reader = new LockQuery({ tree, access, contendersMax: 3, addressOf: () => undefined });
     return finish(reader.list(finish(find()), text));
   };
   return { driver, tree, contend, find, list };
