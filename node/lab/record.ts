@@ -44,6 +44,8 @@ export interface RunMetadata {
 
 export interface BoardMetadata {
   readonly id: number;
+  /** A real board's name in the inventory, or its address. */
+  readonly name?: string;
   readonly isObserver: boolean;
   readonly rack?: string;
   readonly supply?: string;
@@ -88,8 +90,10 @@ export type EventBody =
       readonly text: string;
       /** How long the operator took to act on the prompt. The name is part of `--json` output. */
       readonly personMs?: number;
+      /** No step caused this outage. It has no repair if the board never responded again. */
+      readonly isObserved?: true;
     }
-  /** Repairs the fault with this id. Unless the run was aborted, every fault has a repair. */
+  /** Ends the fault with this id. Unless the run was aborted, every injected fault has a repair. */
   | {
       readonly type: 'repair';
       readonly id: number;
@@ -114,7 +118,16 @@ export type EventBody =
     }
   /** With automatic voters: the first voters, and then each change. */
   | { readonly type: 'voters'; readonly voters: readonly number[] }
+  /** What the outages mean for the ensemble and its clients. */
+  | { readonly type: 'effect'; readonly effect: Effect; readonly text: string }
   | { readonly type: 'note'; readonly text: string };
+
+export type Effect =
+  | 'majority lost'
+  | 'majority back'
+  | 'writes stop'
+  | 'writes go on'
+  | 'rejoined';
 
 export type RunEvent = EventBody & { readonly atMs: number };
 
@@ -137,6 +150,8 @@ export interface Finding {
   readonly evidence: readonly string[];
   /** True if this finding concerns data loss. The name is part of the `--json` format. */
   readonly isAboutLoss?: boolean;
+  /** True if the guarantee broke because no majority of the voters was online. */
+  readonly isMajorityLost?: boolean;
   /** When the guarantee was violated, if known. */
   readonly atMs?: number;
 }
@@ -154,12 +169,16 @@ export interface RunListener {
   onEvent(event: RunEvent): void;
   /** Shows an operator prompt; null clears it. The caller reads the Enter key. */
   onPrompt(prompt: string | null): void;
+  /** Shows advice for the operator that is not part of the record. */
+  onHint?(text: string): void;
   /** Called exactly once, even if the run is aborted. */
   onEnd(record: RunRecord): void;
 }
 
 export interface RunStatus {
   readonly atMs: number;
+  /** If set, an outage may still be recorded for any time after this one. */
+  readonly settledMs?: number | undefined;
   readonly clients: readonly {
     readonly name: string;
     /** Null while the client has no connection. */

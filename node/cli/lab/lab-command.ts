@@ -1,10 +1,8 @@
 /** `picket lab`: lists, shows and runs scenarios, and cleans up after killed runs. */
 import { randomInt } from 'node:crypto';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import readline from 'node:readline';
 import { parseConnectString } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
@@ -29,6 +27,7 @@ import { resolveTarget } from '../../management/connection/target.ts';
 import { PACKAGE_DIR, packageVersion } from '../../management/package-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatTable } from '../common/table-lines.ts';
+import { OperatorInput } from './operator-input.ts';
 import {
   buildRealOptions,
   type LabRunOptions,
@@ -89,32 +88,35 @@ export function runClean(): Promise<number> {
 }
 
 export function runLab(names: readonly string[], options: LabRunOptions): Promise<number> {
+  const input = new OperatorInput();
   return runWithErrorReporting(async () => {
     const problem = validateRunOptions(names, options);
     if (problem !== undefined) throw new ScenarioError(problem);
-    const selected = (options.all ? listScenarioNames(SCENARIO_DIR) : names).map((name) => ({
-      name,
-      scenario: findScenario(SCENARIO_DIR, name),
-    }));
+    const selected = (options.all ? listScenarioNames(SCENARIO_DIR) : names)
+      .map((name) => ({
+        name,
+        scenario: findScenario(SCENARIO_DIR, name, options.boards === 'real'),
+      }))
+      .filter(({ scenario }) => !options.all || !scenario.isOpenEnded);
+    const scripted = selected.find(({ scenario }) => !scenario.isOpenEnded);
+    if (options.allowData && scripted !== undefined)
+      throw new ScenarioError(
+        `--allow-data is only for pull-any-plug; run ${scripted.name} on an ensemble without ` +
+          'application data.',
+      );
     const access = options.boards === 'real' ? await resolveAccess(options) : undefined;
     prepareReports(options.reports);
     // Check --other before the first run, so that a bad path fails early. Do it before installing
     // the signal handlers too, or Ctrl-C would have to wait for npm to finish.
     if (options.other !== undefined && selected.some((it) => usesOtherVersion(it.scenario.layout)))
       await checkOtherVersion(options.other, (line) => printLines(progressStream(options), line));
-    const signal = createInterruptSignal();
+    input.handleSignals();
     const outcomes: RunRecord['outcome'][] = [];
     const rows: string[][] = [];
     for (const { name, scenario } of selected) {
       if (rows.length > 0) printLines(progressStream(options), '');
-      const { outcome, durationMs, summary } = await runOne(
-        name,
-        scenario,
-        options,
-        access,
-        signal,
-      );
-      if (signal.aborted) return signal.reason;
+      const { outcome, durationMs, summary } = await runOne(name, scenario, options, access, input);
+      if (input.signal.aborted) return input.signal.reason;
       outcomes.push(outcome);
       rows.push([name, outcome, formatElapsed(durationMs), summary]);
       // Inject no more faults into real boards after a failed or aborted run.
@@ -126,10 +128,7 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
     const isSkipped =
       outcomes.includes('aborted') || (outcomes.includes('not tried') && !options.all);
     return isSkipped ? ExitCode.notTried : ExitCode.ok;
-  }).finally(() => {
-    // If stdin is a pipe, it would keep the process alive until the writer closes it.
-    if (options.boards === 'real') process.stdin.destroy();
-  });
+  }).finally(() => input.close());
 }
 
 /** --power names the local board's zoo.cfg, which supplies the default certificate and login. */
@@ -156,13 +155,13 @@ async function runOne(
   scenario: Scenario,
   options: LabRunOptions,
   access: RealOptions['access'],
-  signal: AbortSignal,
+  input: OperatorInput,
 ): Promise<RunRecord> {
   const seed = options.seed ?? randomInt(SEED_LIMIT);
   const listener = createLiveView(progressStream(options));
   const prompt: OperatorPrompt = async (request, done) => {
     listener.onPrompt(request);
-    await waitForEnter(done).finally(() => listener.onPrompt(null));
+    await input.awaitEnter(done).finally(() => listener.onPrompt(null));
   };
   const record = await runScenario({
     scenario,
@@ -176,7 +175,8 @@ async function runOne(
     },
     waitTimeoutMs: waitTimeoutMsOf(options),
     listener,
-    signal,
+    awaitEnd: (done) => input.awaitEnd(done),
+    signal: input.signal,
   });
   let report: string | null = null;
   try {
@@ -186,17 +186,6 @@ async function runOne(
     if (options.json) process.stdout.write(`${JSON.stringify({ report, ...record })}\n`);
   }
   return record;
-}
-
-/**
- * Returns an AbortSignal that fires on SIGINT, SIGTERM or SIGHUP, with the exit code as its reason.
- * Repeating the signal kills this process, and a helper process then cleans up.
- */
-function createInterruptSignal(): AbortSignal {
-  const controller = new AbortController();
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-    process.once(name, () => controller.abort(128 + os.constants.signals[name]));
-  return controller.signal;
 }
 
 function progressStream({ json }: LabRunOptions): NodeJS.WriteStream {
@@ -212,23 +201,6 @@ function runWithErrorReporting(command: () => number | Promise<number>): Promise
 
 function printLines(stream: NodeJS.WriteStream, ...lines: string[]): void {
   stream.write(`${printableLines(lines.join('\n'))}\n`);
-}
-
-/** Also resolves when `signal` is aborted. */
-function waitForEnter(signal: AbortSignal): Promise<void> {
-  const closedError = new BoardsError(
-    'cannot prompt because standard input is closed: use a terminal',
-  );
-  if (signal.aborted) return Promise.resolve();
-  if (process.stdin.readableEnded) return Promise.reject(closedError);
-  const lines = readline.createInterface({ input: process.stdin, terminal: false, signal });
-  return new Promise((resolve, reject) => {
-    lines.once('line', () => {
-      resolve();
-      lines.close();
-    });
-    lines.once('close', () => (signal.aborted ? resolve() : reject(closedError)));
-  });
 }
 
 /** Called before the first run, so that an unwritable directory fails early. */

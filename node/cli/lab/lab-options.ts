@@ -33,7 +33,7 @@ export function addLabCommands(program: Command, setExitCode: (exitCode: number)
     .command('run')
     .description('run scenarios and write an HTML report for each')
     .argument('[scenario...]', 'scenario names or YAML files')
-    .option('--all', 'run all bundled scenarios', false)
+    .option('--all', 'run all bundled scenarios that end by themselves', false)
     .addOption(
       new Option('--boards <kind>', 'kind of board; virtual boards need root')
         .choices(['processes', 'virtual', 'real'])
@@ -54,6 +54,7 @@ export function addLabCommands(program: Command, setExitCode: (exitCode: number)
       '--power <file>',
       "real boards: this board's zoo.cfg, to switch power by relays instead of by hand",
     )
+    .option('--allow-data', 'real boards: run pull-any-plug beside your own znodes')
     .addHelpText('after', example('run split-brain --seed 7 --reports reports'))
     .action(async (scenarios: string[], options: LabRunOptions) => {
       const { runLab } = await import('./lab-command.ts');

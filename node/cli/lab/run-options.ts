@@ -22,6 +22,7 @@ export interface LabRunOptions extends ConnectionOptions {
   readonly inventory?: string;
   readonly addresses?: string;
   readonly power?: string;
+  readonly allowData?: boolean;
 }
 
 const REAL_ONLY = ['inventory', 'addresses', 'power'] as const;
@@ -36,7 +37,9 @@ export function validateRunOptions(
   if (!all && names.length === 0)
     return `Specify a scenario: ${lab} run leader-unplugged\nTo list the scenarios: ${lab} list`;
   if (boards !== 'real') {
-    const option = REAL_ONLY.find((name) => options[name] !== undefined);
+    const option = options.allowData
+      ? 'allow-data'
+      : REAL_ONLY.find((name) => options[name] !== undefined);
     return option && `--${option} is only for real boards; add --boards real to use them.`;
   }
   if (all) return '--all is not allowed on real boards; list the scenarios by name.';
@@ -51,7 +54,7 @@ export function waitTimeoutMsOf({ patience, boards }: LabRunOptions): number {
 }
 
 export function buildRealOptions(
-  { boards, inventory, addresses = '', power }: LabRunOptions,
+  { boards, inventory, addresses = '', power, allowData }: LabRunOptions,
   ask: OperatorPrompt,
   access?: RealOptions['access'],
 ): RealOptions | undefined {
@@ -60,6 +63,7 @@ export function buildRealOptions(
     from: inventory === undefined ? { addresses } : { inventory },
     switching: power === undefined ? { ask } : { powerConfig: power },
     labZnode: LAB_ZNODE,
+    allowsData: allowData,
     access,
   };
 }
@@ -72,6 +76,7 @@ export function repeatCommand(name: string, seed: number, options: LabRunOptions
     const value = options[option];
     if (value !== undefined) args.push(`--${option}`, value);
   }
+  if (options.allowData) args.push('--allow-data');
   const given = new Map(options.boards === 'real' ? Object.entries(options) : []);
   for (const option of connectionOptions(['tls', 'login'])) {
     const value = given.get(option.attributeName());

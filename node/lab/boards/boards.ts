@@ -22,6 +22,10 @@ export interface Boards {
   inject(fault: Fault): Promise<InjectionHandle>;
   /** Runs `picket members replace`. Rejects with a BoardsError. Absent for real boards. */
   replace?(leaving: number, joining: number): Promise<void>;
+  /** Starts or resumes the servers that someone else killed or froze. Absent for real boards. */
+  revive?(): void;
+  /** The process id of a running server. Absent for real boards. */
+  pidOf?(sid: number): number | undefined;
   /** The last lines of a server's log, across restarts. */
   log(sid: number, lines: number): ValueOrReason<readonly string[]>;
   /** The lines that a server has logged since the last call. Absent for real boards. */
@@ -40,6 +44,8 @@ export interface Board {
   readonly sid: number;
   /** `board 2`, or the host name from the inventory. */
   readonly name: string;
+  /** A real board's name in the inventory, or its address. */
+  readonly hostName?: string;
   readonly isObserver: boolean;
   /** The endpoint for clients and four-letter words. It is subject to the board's faults. */
   readonly client: Endpoint;
@@ -130,6 +136,8 @@ export interface BoardsOptions {
   readonly other?: string | undefined;
   /** Starts another ZooKeeper than Debian's. */
   readonly apacheCommand?: ((configFile: string) => Command) | undefined;
+  /** Restarts a local server this long after any exit. Default: as its systemd unit would. */
+  readonly rebootMs?: number | undefined;
   /** Required for real boards. */
   readonly real?: RealOptions | undefined;
   readonly onEvent?: ((event: BoardEvent) => void) | undefined;
@@ -144,6 +152,8 @@ export interface RealOptions {
   readonly switching: { readonly powerConfig: string } | { readonly ask: OperatorPrompt };
   /** The root znode of the lab's clients. The lab refuses a tree that contains anything else. */
   readonly labZnode: string;
+  /** Accepts other znodes too. The lab neither reads nor writes them. */
+  readonly allowsData?: boolean | undefined;
   /** For boards that need TLS or a login. */
   readonly access?: Pick<Endpoint, 'dial' | 'isSecure'> | undefined;
 }

@@ -40,6 +40,9 @@ export type Fault =
 
 export type FaultKind = Fault['kind'];
 
+/** These faults take a server offline for as long as they last. */
+export const OUTAGES: readonly FaultKind[] = ['power', 'cable', 'kill', 'stop', 'hang'];
+
 /** This version of Picket, the version given with `--other`, or Apache ZooKeeper. */
 export type Program = 'this' | 'other' | 'apache';
 

@@ -39,10 +39,12 @@ const EXPECTED_EXITS: Partial<Record<FaultKind, readonly (number | string)[]>> =
   ],
 };
 
-/** Waits until all boards serve again. */
+/** Waits until all boards serve again, except those that someone else has left offline. */
 export async function checkRecovery(run: RunState): Promise<Finding> {
-  const { clock, states, boards, faults, waitTimeoutMs } = run;
-  const missing = await awaitAllBoards(run);
+  const { clock, states, boards, faults, outages, waitTimeoutMs } = run;
+  const isExempt = (sid: number): boolean =>
+    outages.isMajorityOffline || outages.offline.includes(sid);
+  const missing = await awaitAllBoards(run, isExempt);
   if (missing.length > 0) {
     const texts = missing.map((sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`);
     return brokenFinding(
@@ -55,15 +57,24 @@ export async function checkRecovery(run: RunState): Promise<Finding> {
   }
   // Also open a session: a leader still claims to lead until it notices its followers are gone.
   for (const board of boards.all) {
-    if (await clock.until(waitTimeoutMs, () => canOpenSession(board, clock.signal))) continue;
+    const isDone = (): true | Promise<true | null> =>
+      isExempt(board.sid) || canOpenSession(board, clock.signal);
+    if ((await clock.until(waitTimeoutMs, isDone)) || isExempt(board.sid)) continue;
     const claim =
       `board ${board.sid} reports that it ` + `${BOARD_STATE_LABELS[states.stateOf(board.sid)]}`;
     const text =
       `${claim}, but did not open a client session within ` + `${formatElapsed(waitTimeoutMs)}`;
     return brokenFinding([text, ...logLines(boards, board.sid)], clock.nowMs());
   }
-  return faults.length === 0
-    ? untestedFinding('no fault was injected')
+  if (outages.offline.length > 0)
+    return untestedFinding(
+      `the run ended without ${boardsText(outages.offline)}`,
+      outages.isMajorityOffline
+        ? 'the others cannot serve without a majority'
+        : 'all other boards were serving',
+    );
+  return faults.length + outages.periods.length === 0
+    ? untestedFinding('no fault was injected or observed')
     : heldFinding(`all boards were serving again at ${formatRunTime(clock.nowMs())}`);
 }
 
@@ -116,10 +127,16 @@ export async function checkBoardGuarantees(
 }
 
 /** Rereads trees that differ, because a write still in flight may commit between two reads. */
-async function readTrees({ boards, states, clock }: RunState): Promise<FinalState['trees']> {
+async function readTrees({
+  boards,
+  states,
+  clock,
+  outages,
+}: RunState): Promise<FinalState['trees']> {
   const root = boards.kind === 'real' ? LAB_ZNODE : '/';
   for (let attempt = 1; ; attempt += 1) {
     clock.signal.throwIfAborted();
+    if (outages.isMajorityOffline) return new Map();
     const serving = boards.all.filter(({ sid }) => states.isServing(sid));
     const read = await Promise.all(serving.map((board) => readTree(board, root, clock.signal)));
     const trees = new Map(
@@ -128,7 +145,8 @@ async function readTrees({ boards, states, clock }: RunState): Promise<FinalStat
       ),
     );
     const isConsistent =
-      trees.size === boards.all.length && findTreeDifferences(trees).length === 0;
+      trees.size >= boards.all.length - outages.offline.length &&
+      findTreeDifferences(trees).length === 0;
     if (isConsistent || attempt === READ_ATTEMPTS_MAX) return trees;
     await clock.sleep(500);
   }
@@ -179,7 +197,7 @@ function znodeText(znode: DataAndStat | undefined): string {
 }
 
 export function checkNoCrash(
-  { boards, exits, faults }: RunState,
+  { scenario, boards, exits, faults }: RunState,
   corrupted: readonly number[] = [],
 ): Finding {
   if (boards.kind === 'real') return untestedFinding('the lab cannot see processes on real boards');
@@ -203,13 +221,15 @@ export function checkNoCrash(
     exits.map(({ sid, how }) => `board ${sid} halted as expected for its fault (${exitText(how)})`),
   );
   return expectedHalts.size === 0
-    ? heldFinding('no server exited unless the lab stopped it')
+    ? heldFinding(
+        `no server exited unless ${scenario.isOpenEnded ? 'someone' : 'the lab'} stopped it`,
+      )
     : heldFinding(...expectedHalts);
 }
 
 function checkPowerCut({ faults }: RunState, loss: Finding | undefined): Finding {
   const cuts = faults.filter(({ fault }) => fault.kind === 'power');
-  if (cuts.length === 0) return untestedFinding('no board was unplugged');
+  if (cuts.length === 0) return untestedFinding('no step unplugged a board');
   if (loss === undefined) return untestedFinding('this workload does not check for lost writes');
   if (loss.verdict !== 'held') return { ...loss, isAboutLoss: false };
   const caveat = cuts.find((cut) => cut.caveat !== undefined)?.caveat;

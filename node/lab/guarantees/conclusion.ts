@@ -9,12 +9,23 @@ export interface RunFindings extends Partial<WorkloadResult> {
   /** The reason why the scenario could not be executed as written. */
   readonly abortReason?: string | undefined;
   readonly isAborted?: boolean;
+  /** The steps were executed, but a board that they did not touch was missing at the end. */
+  readonly isIncomplete?: boolean;
+  /** Sentences that follow the outcome in the summary. */
+  readonly remarks?: readonly string[];
 }
 
-export function conclude(
+type Conclusion = Pick<RunRecord, 'promises' | 'outcome' | 'summary'>;
+
+export function conclude(scenario: Pick<Scenario, 'guarantees'>, run: RunFindings): Conclusion {
+  const conclusion = judge(scenario, run);
+  return { ...conclusion, summary: [conclusion.summary, ...(run.remarks ?? [])].join(' ') };
+}
+
+function judge(
   scenario: Pick<Scenario, 'guarantees'>,
-  { findings = {}, abortReason, isAborted }: RunFindings,
-): Pick<RunRecord, 'promises' | 'outcome' | 'summary'> {
+  { findings = {}, abortReason, isAborted, isIncomplete }: RunFindings,
+): Conclusion {
   const results = scenario.guarantees.map((guarantee): GuaranteeResult => {
     const finding: Finding =
       findings[guarantee.promise] ?? untestedFinding('the run stopped before this check');
@@ -64,5 +75,6 @@ export function conclude(
   const parts = [`${pluralize(heldCount, 'guarantee')} held`];
   if (demonstratedCount > 0) parts.push(`${demonstratedCount} broke as intended`);
   if (untestedCount > 0) parts.push(`${untestedCount} could not be tested`);
-  return { promises: results, outcome: 'as expected', summary: `${parts.join(', ')}.` };
+  const outcome = isIncomplete ? 'not tried' : 'as expected';
+  return { promises: results, outcome, summary: `${parts.join(', ')}.` };
 }

@@ -3,6 +3,7 @@ import { type FaultKind, sidsOf } from '../boards/faults.ts';
 import { computeWiring, isLinkUp } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
 import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
+import { majorityLosses } from '../report/spans.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { InjectedFault } from '../run/run-state.ts';
 import { Guarantee, parseElectionLimit, parseLimit, TimedGuarantee } from './catalog.ts';
@@ -18,6 +19,8 @@ import { checkRepairTime, checkVotersReplaced, isReplacementPending } from './se
 const STALL_LOOKBACK_MS = 15_000;
 /** The time to the first write is reported only if the fault was confirmed this quickly. */
 const CONFIRMATION_MS_MAX = 20;
+/** Consecutive steps that take a majority down may be this far apart. */
+const MAJORITY_LOOKAHEAD_MS = 2000;
 /** These faults do not require a new leader. */
 const NON_FAILOVER_FAULTS: readonly FaultKind[] = [
   'clock',
@@ -31,8 +34,8 @@ const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readO
 
 export function checkFaultGuarantees(run: RunObservations): Record<string, Finding> {
   const findings: Record<string, Finding> = {
-    [Guarantee.writesContinue]: checkWritesContinue(run),
-    [Guarantee.newLeader]: checkNewLeader(run),
+    [Guarantee.writesContinue]: explainStop(run, checkWritesContinue(run)),
+    [Guarantee.newLeader]: explainStop(run, checkNewLeader(run)),
     [Guarantee.minority]: checkMinority(run),
     [Guarantee.sessions]: checkSessions(run),
     [Guarantee.oneLeader]: checkOneLeader(run),
@@ -40,7 +43,8 @@ export function checkFaultGuarantees(run: RunObservations): Record<string, Findi
   };
   for (const { promise } of run.scenario.guarantees) {
     const pauseMs = parseLimit(promise, TimedGuarantee.pause);
-    if (pauseMs !== undefined) findings[promise] = checkLongestPause(run, pauseMs);
+    if (pauseMs !== undefined)
+      findings[promise] = explainStop(run, checkLongestPause(run, pauseMs));
     const repairMs = parseLimit(promise, TimedGuarantee.repair);
     if (repairMs !== undefined) findings[promise] = checkRepairTime(run, repairMs);
     const elections = parseElectionLimit(promise);
@@ -64,8 +68,21 @@ export function isGuaranteePending(run: RunObservations, injected: InjectedFault
   });
 }
 
-function checkWritesContinue({ faults, recorder: { requests } }: RunObservations): Finding {
-  if (faults.length === 0) return untestedFinding('no fault was injected');
+/** The verdict stays, because the scenario asked for it, but the boards were not at fault. */
+function explainStop({ recorder: { events } }: RunObservations, finding: Finding): Finding {
+  const { atMs, evidence } = finding;
+  const losses = majorityLosses({ events, durationMs: Number.POSITIVE_INFINITY });
+  if (
+    atMs === undefined ||
+    !losses.some((it) => it.atMs < atMs + MAJORITY_LOOKAHEAD_MS && atMs < it.endMs)
+  )
+    return finding;
+  const reason = 'The majority was lost, so stopping was right: no ensemble can guarantee this.';
+  return { ...finding, evidence: [...evidence, reason], isMajorityLost: true };
+}
+
+export function checkWritesContinue({ faults, recorder: { requests } }: RunObservations): Finding {
+  if (faults.length === 0) return untestedFinding('no step injected a fault');
   if (!requests.some(({ type }) => type === 'write'))
     return untestedFinding('no client sent a write');
   const evidence: string[] = [];
@@ -92,7 +109,7 @@ function checkWritesContinue({ faults, recorder: { requests } }: RunObservations
   return heldFinding(...evidence);
 }
 
-function checkNewLeader(run: RunObservations): Finding {
+export function checkNewLeader(run: RunObservations): Finding {
   const evidence: string[] = [];
   for (const injected of run.faults.filter((it) => deposesLeader(run, it))) {
     const next = findSuccessor(run, injected);
@@ -212,7 +229,10 @@ function checkLongestPause(
     : untestedFinding(`${text}, but the lab itself was stalled by load on this machine`);
 }
 
-function isWrittenDuring(request: TimedRequest, { confirmedMs, toMs }: InjectedFault): boolean {
+export function isWrittenDuring(
+  request: TimedRequest,
+  { confirmedMs, toMs }: Pick<InjectedFault, 'confirmedMs' | 'toMs'>,
+): boolean {
   return (
     request.type === 'write' &&
     request.outcome === 'ok' &&
@@ -250,7 +270,10 @@ type BoardChange = Extract<RunEvent, { type: 'board' }>;
  * Finds the next leader. Searches from when the fault was requested, because a graceful stop
  * transfers leadership early. Ignores boards that lost leadership before the fault was confirmed.
  */
-function findSuccessor(run: RunObservations, injected: InjectedFault): BoardChange | undefined {
+export function findSuccessor(
+  run: RunObservations,
+  injected: InjectedFault,
+): BoardChange | undefined {
   const { leader, requestedMs, confirmedMs, toMs } = injected;
   const changes = run.recorder.events.filter((event) => event.type === 'board');
   return leadersOf(run).find(({ board, atMs }) => {

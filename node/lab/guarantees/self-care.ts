@@ -1,6 +1,6 @@
 /** Guarantees about data repair and automatic voters, checked from the record. */
 import { isServingRole } from '../../core/boards/board-report.ts';
-import type { FaultKind } from '../boards/faults.ts';
+import { OUTAGES } from '../boards/faults.ts';
 import type { Finding, RunEvent } from '../record.ts';
 import { formatElapsed } from '../report/format.ts';
 import { type EventOf, eventsOf } from '../report/spans.ts';
@@ -8,9 +8,6 @@ import { boardsText } from '../run/fault-text.ts';
 import type { InjectedFault } from '../run/run-state.ts';
 import { brokenFinding, heldFinding, untestedFinding } from './findings.ts';
 import { type RunObservations, votersOf } from './observations.ts';
-
-/** These faults take a server offline for as long as they last. */
-const OUTAGES: readonly FaultKind[] = ['power', 'cable', 'kill', 'stop', 'hang'];
 
 export function checkRepairTime(run: RunObservations, limitMs: number): Finding {
   const evidence: string[] = [];

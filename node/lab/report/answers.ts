@@ -5,6 +5,7 @@
 import type { RunRecord } from '../record.ts';
 import { describeEvent, isUnrequestedExit } from './event-text.ts';
 import {
+  addBoardNames,
   capitalize,
   formatElapsed,
   formatRunTime,
@@ -15,9 +16,11 @@ import {
 import {
   type BoardSpan,
   eventsOf,
+  type FaultSpan,
   faultSpans,
   leaderSpans,
   lengthOf,
+  majorityLosses,
   type Span,
   sortLongestFirst,
 } from './spans.ts';
@@ -38,7 +41,11 @@ const OVERLAP_MS_MIN = 500;
 
 export function buildSummaryAnswers(record: RunRecord): SummaryAnswer[] {
   if (record.kind === 'model') return [];
-  return [faultAnswer(record), leaderAnswer(record), lossAnswer(record), waitAnswer(record)];
+  return [faultAnswer, leaderAnswer, lossAnswer, waitAnswer].map((build) => {
+    const { headline, details, ...answer } = build(record);
+    const addNames = (text: string): string => addBoardNames(record, text);
+    return { ...answer, headline: addNames(headline), details: details.map(addNames) };
+  });
 }
 
 export function formatPeriod({ atMs, endMs }: Span): string {
@@ -47,13 +54,17 @@ export function formatPeriod({ atMs, endMs }: Span): string {
 
 function faultAnswer(record: RunRecord): SummaryAnswer {
   const faults = faultSpans(record);
-  const descriptions = new Set(
-    faults.map(({ boards, label }) => {
-      if (boards.length === 0) return label;
-      return `board${boards.length === 1 ? '' : 's'} ${boards.join(', ')}: ${label}`;
-    }),
+  const describe = ({ boards, label }: FaultSpan): string => {
+    if (boards.length === 0) return label;
+    return `board${boards.length === 1 ? '' : 's'} ${boards.join(', ')}: ${label}`;
+  };
+  const descriptions = new Set(faults.map(describe));
+  // Nobody has a script of the observed faults, so they keep their boards even in a long list.
+  const labels = [...new Set(faults.map((it) => (it.isObserved ? describe(it) : it.label)))].join(
+    '; ',
   );
-  const labels = [...new Set(faults.map(({ label }) => label))].join('; ');
+  const losses = majorityLosses(record);
+  const lossText = losses.length > 0 ? '; the majority was lost' : '';
   const headline =
     faults.length <= FAULTS_NAMED_MAX
       ? [...descriptions].join('; ') + (descriptions.size < faults.length ? ', twice' : '')
@@ -63,9 +74,11 @@ function faultAnswer(record: RunRecord): SummaryAnswer {
   const exitsText = exits.length > 0 ? `; a server stopped by itself${times}` : '';
   return {
     question: 'What failed?',
-    headline: capitalize(headline || 'no fault was injected') + exitsText,
+    headline: capitalize(headline || 'no fault was injected') + exitsText + lossText,
     details: [
-      ...faults.map((fault) => `${formatPeriod(fault)}: ${describeEvent(fault)}`),
+      ...[...faults, ...losses]
+        .sort((a, b) => a.atMs - b.atMs)
+        .map((span) => `${formatPeriod(span)}: ${describeEvent(span)}`),
       ...exits.map((it) => `${formatRunTime(it.atMs)}: ${describeEvent(it)}`),
       ...new Set(eventsOf(record.events, 'not tried').map(describeEvent)),
     ],
@@ -138,6 +151,7 @@ function lossAnswer({ promises }: RunRecord): SummaryAnswer {
   const lossResults = promises.filter(({ isAboutLoss }) => isAboutLoss);
   const otherViolations = promises
     .filter((it) => it.verdict === 'broken' && it.expected === 'held' && !lossResults.includes(it))
+    .filter(({ isMajorityLost }) => !isMajorityLost)
     .map(({ promise }) => `Another guarantee broke: "${promise}".`);
   const worstFirst = [
     ['broken', 'Yes', 'bad'],

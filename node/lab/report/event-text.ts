@@ -1,13 +1,21 @@
 /** Formats run events as sentences, for the terminal and the report's event list. */
-import type { Phase, RunEvent } from '../record.ts';
+import type { Effect, Phase, RunEvent } from '../record.ts';
 import { BOARD_STATE_LABELS, formatElapsed, type Tone, toSentence } from './format.ts';
 import type { EventOf } from './spans.ts';
 
 export const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   starting: 'starting the boards',
   running: 'running the scenario',
-  settling: 'all faults are repaired; waiting for the boards to catch up',
+  settling: 'the steps are over; waiting for the boards to catch up',
   judging: 'checking the guarantees',
+};
+
+const EFFECT_TONES: Readonly<Record<Effect, Tone>> = {
+  'majority lost': 'warning',
+  'majority back': 'good',
+  'writes stop': 'warning',
+  'writes go on': 'good',
+  rejoined: 'good',
 };
 
 export function describeEvent(event: RunEvent): string {
@@ -34,6 +42,7 @@ export function toneOf(event: RunEvent): Tone {
   const { type } = event;
   if (type === 'fault' || isUnrequestedExit(event)) return 'bad';
   if (type === 'repair') return 'good';
+  if (type === 'effect') return EFFECT_TONES[event.effect];
   return type === 'not tried' ? 'warning' : 'plain';
 }
 
@@ -68,6 +77,7 @@ function describeClause(event: RunEvent): string {
         : `board ${event.board} reports: ${event.text}`;
     case 'voters':
       return `the voters are boards ${event.voters.join(', ')}`;
+    case 'effect':
     case 'note':
       return event.text;
   }

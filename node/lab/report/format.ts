@@ -34,6 +34,12 @@ export const VERDICT_TONES: Readonly<Record<GuaranteeResult['verdict'], Tone>> =
   'not tried': 'warning',
 };
 
+const BOARD_ID = String.raw`\d+(?: \(the leader\))?`;
+const BOARD_MENTION = new RegExp(
+  String.raw`\bboard ${BOARD_ID}|\bboards ${BOARD_ID}(?:, ${BOARD_ID})*(?: and ${BOARD_ID})?`,
+  'gi',
+);
+
 export function guaranteeText({ promise, expected }: GuaranteeResult): string {
   return `${capitalize(promise)}${expected === 'broken' ? ' (meant to break)' : ''}`;
 }
@@ -43,6 +49,21 @@ export function setupText({ kind, boards }: RunMetadata): string {
   if (boards.length === 0) return 'no board was used';
   if (kind === 'virtual' || kind === 'real') return pluralize(boards.length, `${kind} board`);
   return `${pluralize(boards.length, 'board')}, emulated by processes`;
+}
+
+/** "board 4 (board2)" for a real board, whose name may suggest another id; else "board 4". */
+export function boardName(run: Pick<RunMetadata, 'boards'>, id: number): string {
+  return addBoardNames(run, `board ${id}`);
+}
+
+/** Applies `boardName` to each board that a sentence mentions, also in "boards 1 and 2". */
+export function addBoardNames({ boards }: Pick<RunMetadata, 'boards'>, text: string): string {
+  return text.replace(BOARD_MENTION, (mention) =>
+    mention.replace(/(\d+)( \(the leader\))?/g, (plain, id: string, role?: string) => {
+      const name = boards.find((board) => board.id === Number(id))?.name;
+      return name === undefined ? plain : `${id} (${name}${role ? ', the leader' : ''})`;
+    }),
+  );
 }
 
 export function formatRunTime(atMs: number): string {

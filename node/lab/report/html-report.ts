@@ -8,6 +8,7 @@ import { buildSummaryAnswers, formatPeriod, type SummaryAnswer } from './answers
 import { describeEvent, isKeyEvent, toneOf } from './event-text.ts';
 import { renderFigure } from './figure-html.ts';
 import {
+  addBoardNames,
   formatCount,
   formatElapsed,
   formatRunTime,
@@ -85,7 +86,7 @@ function renderHeader(record: RunRecord): Html {
     <h1>${scenario.title}</h1>
     ${splitParagraphs(scenario.lesson).map((text) => html`<p class="lesson">${text}</p>`)}
     <p class="outcome ${OUTCOME_TONES[outcome]}"><b>${OUTCOME_LABELS[outcome]}</b>
-      <span>${toSentence(summary)}</span></p>
+      <span>${addBoardNames(record, toSentence(summary))}</span></p>
   </header>`;
 }
 
@@ -102,26 +103,29 @@ function selfCareSection({ events }: RunRecord): Content {
   return rows.length > 0 && section('Data repairs and voter changes', caption, body);
 }
 
-function guaranteesSection({ promises }: RunRecord): Content {
+function guaranteesSection(record: RunRecord): Content {
   const isUnexpected = (it: GuaranteeResult): boolean =>
     it.verdict === 'broken' && it.expected === 'held';
-  const items = promises
+  const items = record.promises
     .toSorted((a, b) => Number(isUnexpected(b)) - Number(isUnexpected(a)))
     .map((guarantee) => {
       const { verdict, evidence, atMs } = guarantee;
+      const lines = evidence.map((line) => addBoardNames(record, toSentence(line)));
       const when = atMs !== undefined && html`<small>at ${formatRunTime(atMs)}</small>`;
       return html`<article class="promise ${VERDICT_TONES[verdict]}">
         <div><b class="verdict">${verdict}</b>${when}</div>
-      <div><h3>${guaranteeText(guarantee)}</h3>${renderLines(evidence.map(toSentence))}</div>
+      <div><h3>${guaranteeText(guarantee)}</h3>${renderLines(lines)}</div>
       </article>`;
     });
   const caption = 'The guarantees that the scenario tests, with the evidence for each verdict.';
   return items.length > 0 && section('Guarantees', caption, card(items));
 }
 
-function eventsSection({ events }: RunRecord): Html {
+function eventsSection(record: RunRecord): Html {
+  const { events } = record;
+  const describe = (event: RunEvent): string => addBoardNames(record, describeEvent(event));
   const item = (event: RunEvent): Html => html`<li class="${toneOf(event)}">
-    <span class="soft">${formatRunTime(event.atMs)}</span><span>${describeEvent(event)}</span>
+    <span class="soft">${formatRunTime(event.atMs)}</span><span>${describe(event)}</span>
   </li>`;
   const eventList = html`<ol class="story">${events.filter(isKeyEvent).map(item)}</ol>
     <details><summary>All ${pluralize(events.length, 'event')}</summary>
@@ -161,7 +165,7 @@ function gapsSection(record: RunRecord): Content {
     return [
       formatElapsed(lengthOf(gap)),
       formatPeriod(gap),
-      activeFaults.map(describeEvent).join(' ') || 'none',
+      addBoardNames(record, activeFaults.map(describeEvent).join(' ')) || 'none',
     ];
   });
   const caption =

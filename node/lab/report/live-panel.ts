@@ -1,7 +1,7 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
 import type { BoardState, RunEvent, RunMetadata, RunStatus } from '../record.ts';
 import { PHASE_LABELS, stateText } from './event-text.ts';
-import { compareNames, formatElapsed, formatRunTime, pluralize } from './format.ts';
+import { boardName, compareNames, formatElapsed, formatRunTime, pluralize } from './format.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type RunHistory } from './spans.ts';
 import type { Style, StyledText, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';
@@ -26,17 +26,23 @@ const MARKS: Readonly<Record<BoardState, StyledText>> = {
 
 const MARK_MS = 500;
 const MARKS_MAX = 30;
-/** The columns reserved for name, state and fault. The history strip gets the rest. */
-const TEXT_COLUMNS = 48;
+/** The columns reserved for state and fault. The name and the history strip get the rest. */
+const TEXT_COLUMNS = 41;
 
 /** Never exceeds the screen height. Client lines are dropped first, the prompt last. */
 export function panelLines(terminal: Terminal, state: PanelState): string[] {
   const { metadata, events, status, prompt } = state;
   const history = { events, durationMs: status.atMs };
   const phase = PHASE_LABELS[eventsOf(events, 'phase').at(-1)?.phase ?? 'starting'];
+  const nameColumns = Math.max(
+    0,
+    ...metadata.boards.map(({ id }) => boardName(metadata, id).length),
+  );
   const boards = [
     terminal.line([`${formatRunTime(status.atMs)}  `, 'strong'], [phase, 'faint']),
-    ...metadata.boards.map(({ id }) => boardLine(terminal, history, id)),
+    ...metadata.boards.map(({ id }) =>
+      boardLine(terminal, history, id, boardName(metadata, id).padEnd(nameColumns)),
+    ),
   ];
   const promptRows = prompt === null ? [] : ['', ...promptLines(terminal, prompt)];
   const rows = Math.max(1, terminal.rows - 2);
@@ -48,7 +54,7 @@ export function promptLines(terminal: Terminal, prompt: string): string[] {
   return terminal.paragraph([prompt, 'prompt'], ['>>> ', 'strong']);
 }
 
-function boardLine(terminal: Terminal, history: RunHistory, id: number): string {
+function boardLine(terminal: Terminal, history: RunHistory, id: number, name: string): string {
   const spans = boardSpans(history, id);
   const last = spans.at(-1);
   const stateLabel = last === undefined ? 'is starting' : stateText(last);
@@ -57,8 +63,12 @@ function boardLine(terminal: Terminal, history: RunHistory, id: number): string 
     .map(({ label }) => label)
     .filter((label) => !stateLabel.includes(label));
   return terminal.line(
-    [`board ${id}  `, 'strong'],
-    ...renderStrip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS)),
+    [`${name}  `, 'strong'],
+    ...renderStrip(
+      spans,
+      history.durationMs,
+      Math.min(MARKS_MAX, terminal.columns - name.length - TEXT_COLUMNS),
+    ),
     [stateLabel, last === undefined ? 'faint' : MARKS[last.state][1]],
     [faults.length > 0 ? ` (${faults.join(', ')})` : '', 'bad'],
   );

@@ -4,7 +4,7 @@
  */
 import type { RunEvent, RunListener, RunMetadata, RunRecord, RunStatus } from '../record.ts';
 import { describeEvent, isKeyEvent, toneOf } from './event-text.ts';
-import { formatElapsed, formatRunTime, setupText, toSentence } from './format.ts';
+import { addBoardNames, formatElapsed, formatRunTime, setupText, toSentence } from './format.ts';
 import { panelLines, promptLines } from './live-panel.ts';
 import { summaryLines } from './summary.ts';
 import { type Screen, type StyledText, Terminal } from './terminal.ts';
@@ -28,6 +28,8 @@ class LiveView implements RunListener {
   private run: { readonly metadata: RunMetadata; readonly getStatus: () => RunStatus } | null =
     null;
   private events: RunEvent[] = [];
+  /** Lines that wait for `RunStatus.settledMs`, so that an outage is printed before its effects. */
+  private backlog: { readonly atMs: number; readonly text: StyledText }[] = [];
   private prompt: string | null = null;
   private timer: NodeJS.Timeout | undefined;
   /** Each client's waiting time at the previous poll. */
@@ -47,7 +49,11 @@ class LiveView implements RunListener {
       '',
       ...terminal.prose(metadata.scenario.lesson),
     ]);
-    const poll = (): void => (terminal.canRedraw ? this.drawPanel() : this.printWaits(getStatus()));
+    const poll = (): void => {
+      this.printBacklog();
+      if (terminal.canRedraw) this.drawPanel();
+      else this.printWaits(getStatus());
+    };
     this.timer = setInterval(poll, REDRAW_MS).unref();
   }
 
@@ -68,8 +74,13 @@ class LiveView implements RunListener {
     this.drawPanel();
   }
 
+  onHint(text: string): void {
+    this.printAt(this.run?.getStatus().atMs ?? 0, [text, 'strong']);
+  }
+
   onEnd(record: RunRecord): void {
     clearInterval(this.timer);
+    this.printBacklog(Number.POSITIVE_INFINITY);
     this.run = null;
     this.events = [];
     this.waitsMs.clear();
@@ -89,7 +100,23 @@ class LiveView implements RunListener {
   }
 
   private printAt(atMs: number, text: StyledText): void {
-    this.print(this.terminal.paragraph(text, [`${formatRunTime(atMs).padStart(7)}  `, 'faint']));
+    this.backlog.push({ atMs, text });
+    this.printBacklog();
+  }
+
+  private printBacklog(
+    untilMs = this.run?.getStatus().settledMs ?? Number.POSITIVE_INFINITY,
+  ): void {
+    const due = this.backlog.filter(({ atMs }) => atMs <= untilMs).sort((a, b) => a.atMs - b.atMs);
+    this.backlog = this.backlog.filter(({ atMs }) => atMs > untilMs);
+    for (const {
+      atMs,
+      text: [text, style],
+    } of due) {
+      const line = addBoardNames(this.run?.metadata ?? { boards: [] }, text);
+      const time = `${formatRunTime(atMs).padStart(7)}  `;
+      this.print(this.terminal.paragraph([line, style], [time, 'faint']));
+    }
   }
 
   private print(lines: readonly string[]): void {

@@ -59,6 +59,12 @@ export function faultSpans({ events, durationMs }: RunHistory): FaultSpan[] {
   }));
 }
 
+/** When no majority of the voters was online. */
+export function majorityLosses({ events, durationMs }: RunHistory): (EventOf<'effect'> & Span)[] {
+  const changes = eventsOf(events, 'effect').filter(({ effect }) => effect.startsWith('majority'));
+  return toSpans(changes, durationMs).filter(({ effect }) => effect === 'majority lost');
+}
+
 /** When each board claimed to lead. Spans overlap if a partitioned leader is slow to step down. */
 export function leaderSpans(history: RunHistory): BoardSpan[] {
   const spans: BoardSpan[] = [];

@@ -4,7 +4,13 @@
  */
 import type { GuaranteeResult, RunRecord } from '../record.ts';
 import { buildSummaryAnswers } from './answers.ts';
-import { guaranteeText, OUTCOME_TONES, toSentence, VERDICT_TONES } from './format.ts';
+import {
+  addBoardNames,
+  guaranteeText,
+  OUTCOME_TONES,
+  toSentence,
+  VERDICT_TONES,
+} from './format.ts';
 import type { Terminal } from './terminal.ts';
 
 const EVIDENCE_MAX = 3;
@@ -19,14 +25,20 @@ export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
       : terminal.paragraph([`${question} ${headline}`, tone]),
   );
   const guarantees = mergeSkipped(record.promises).flatMap((guarantee) =>
-    guaranteeLines(terminal, guarantee),
+    guaranteeLines(terminal, {
+      ...guarantee,
+      evidence: guarantee.evidence.map((line) => addBoardNames(record, line)),
+    }),
   );
   const figureLines = figureTitleLines(terminal, record);
   return [
     ...[guarantees, answers, figureLines].flatMap((lines) =>
       lines.length > 0 ? [...lines, ''] : [],
     ),
-    ...terminal.paragraph([toSentence(record.summary), OUTCOME_TONES[record.outcome]]),
+    ...terminal.paragraph([
+      addBoardNames(record, toSentence(record.summary)),
+      OUTCOME_TONES[record.outcome],
+    ]),
   ];
 }
 

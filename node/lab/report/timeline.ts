@@ -2,7 +2,13 @@
 import type { BoardMetadata, RunRecord } from '../record.ts';
 import { formatPeriod } from './answers.ts';
 import { describeEvent, stateText } from './event-text.ts';
-import { BOARD_STATE_LABELS, formatCount, formatElapsed } from './format.ts';
+import {
+  addBoardNames,
+  BOARD_STATE_LABELS,
+  boardName,
+  formatCount,
+  formatElapsed,
+} from './format.ts';
 import { type Content, type Html, html, percent } from './html.ts';
 import {
   boardSpans,
@@ -12,6 +18,7 @@ import {
   leaderSpans,
   lengthOf,
   longestUncovered,
+  majorityLosses,
   packIntoRows,
   type Span,
   sortLongestFirst,
@@ -48,7 +55,14 @@ const COLUMNS_MAX = 300;
 const COLUMN_MS_MIN = 100;
 
 export function renderTimeline(record: RunRecord): Html {
-  const summaryLanes = [noteLanes, faultLanes, violationLanes, leaderLanes, voterLanes];
+  const summaryLanes = [
+    noteLanes,
+    faultLanes,
+    majorityLanes,
+    violationLanes,
+    leaderLanes,
+    voterLanes,
+  ];
   const groups = [
     summaryLanes.flatMap((buildLanes) => buildLanes(record)),
     record.boards.map((board) => boardLane(record, board)),
@@ -56,7 +70,8 @@ export function renderTimeline(record: RunRecord): Html {
   ];
   const kinds = new Set(groups.flat().flatMap(({ bars }) => bars.map(({ kind }) => kind)));
   const legend = Object.entries(LEGEND).filter(([kind]) => kinds.has(kind));
-  const drawBar = (bar: Bar): Html => renderBar(bar, record.durationMs);
+  const drawBar = (bar: Bar): Html =>
+    renderBar({ ...bar, tooltip: addBoardNames(record, bar.tooltip) }, record.durationMs);
   const draw = ({ name, note, bars }: Lane): Html => renderLane(name, note, bars.map(drawBar));
   return html`<div class="card timeline">
     <fieldset><legend>Zoom</legend>
@@ -89,6 +104,13 @@ function faultLanes(record: RunRecord): Lane[] {
   return stackLanes('Faults', bars);
 }
 
+function majorityLanes(record: RunRecord): Lane[] {
+  const bars = majorityLosses(record).map((loss) => {
+    return { ...loss, kind: 'fault', label: 'lost', tooltip: describeEvent(loss) };
+  });
+  return stackLanes('Majority', bars);
+}
+
 function violationLanes({ promises }: RunRecord): Lane[] {
   const bars = promises.flatMap(({ verdict, atMs, promise }) => {
     if (verdict !== 'broken' || atMs === undefined) return [];
@@ -99,7 +121,7 @@ function violationLanes({ promises }: RunRecord): Lane[] {
 
 function leaderLanes(record: RunRecord): Lane[] {
   const bars = leaderSpans(record).map((span) => {
-    const label = `board ${span.board}`;
+    const label = boardName(record, span.board);
     return { ...span, kind: 'leading', label, tooltip: describeEvent(span) };
   });
   return stackLanes('Leader', bars);
@@ -121,7 +143,7 @@ function stackLanes(name: string, all: readonly Bar[]): Lane[] {
   return packIntoRows(all).map((bars, row) => ({ name: row === 0 ? name : '', bars }));
 }
 
-function boardLane(record: RunRecord, { id, rack, supply }: BoardMetadata): Lane {
+function boardLane(record: RunRecord, { id, name, rack, supply }: BoardMetadata): Lane {
   const bars = boardSpans(record, id).map((span) => {
     return { ...span, kind: span.state, label: stateText(span), tooltip: describeEvent(span) };
   });
@@ -133,7 +155,9 @@ function boardLane(record: RunRecord, { id, rack, supply }: BoardMetadata): Lane
       label: '',
       tooltip: describeEvent(fault),
     }));
-  const note = [rack && `rack ${rack}`, supply && `supply ${supply}`].filter(Boolean).join(', ');
+  const note = [name, rack && `rack ${rack}`, supply && `supply ${supply}`]
+    .filter(Boolean)
+    .join(', ');
   return { name: `Board ${id}`, note, bars: [...bars, ...affected] };
 }
 

@@ -14,6 +14,18 @@ import type { RunClock } from './run-clock.ts';
 
 const POLL_MS = 100;
 const RESPONSE_TIMEOUT_MS = 1500;
+/** A board may be back for this long before a poll shows it. */
+export const RETURN_LAG_MS = RESPONSE_TIMEOUT_MS + POLL_MS;
+/** One failed poll is no outage: a live server also drops connections when it loses its leader. */
+export const OUTAGE_MS_MIN = 500;
+
+/** A board's last response. */
+interface Contact {
+  readonly requestedMs: number;
+  readonly state: BoardState;
+  /** Whether the board observed when it last served. */
+  readonly isObserver: boolean;
+}
 
 interface BoardStatus {
   readonly state: BoardState;
@@ -21,12 +33,15 @@ interface BoardStatus {
   /** When the last successful poll was sent. */
   requestedMs: number;
   zxid: Zxid | undefined;
+  /** When the last poll failed. */
+  missedMs?: number;
 }
 
 export class BoardStates {
   /** Boards that are being unplugged. The exit of their servers is not recorded separately. */
   unplugging: readonly number[] = [];
   private readonly statuses = new Map<number, BoardStatus>();
+  private readonly contacts = new Map<number, Contact>();
   private readonly clock: RunClock;
   private readonly recorder: Recorder;
   private isFrozen = false;
@@ -44,6 +59,16 @@ export class BoardStates {
   isServing(sid: number, sinceMs = 0): boolean {
     const status = this.statuses.get(sid);
     return status?.zxid !== undefined && status.requestedMs >= sinceMs;
+  }
+
+  lastContact(sid: number): Contact | undefined {
+    return this.contacts.get(sid);
+  }
+
+  /** Whether the board's server has exited, or has failed polls for long enough to be sure. */
+  isGone(sid: number): boolean {
+    const { state, event, missedMs = 0 } = this.statuses.get(sid) ?? {};
+    return state === 'stopped' || (event !== undefined && missedMs - event.atMs >= OUTAGE_MS_MIN);
   }
 
   /** The current leader. If two boards both claim to be the leader, returns the newer one. */
@@ -110,10 +135,16 @@ export class BoardStates {
   private handleResponse(sid: number, response: string, requestedMs: number): void {
     const nowMs = this.clock.nowMs();
     if (response === '') {
-      if (this.clock.stalledMs(requestedMs, nowMs) === 0) this.setState(sid, 'silent', requestedMs);
+      if (this.clock.stalledMs(requestedMs, nowMs) > 0) return;
+      this.setState(sid, 'silent', requestedMs);
+      const status = this.statuses.get(sid);
+      if (status?.state === 'silent') status.missedMs = nowMs;
       return;
     }
     const { role, zxid } = parseSrvr(response);
+    const wasObserver = this.contacts.get(sid)?.isObserver ?? false;
+    const isObserver = isServingRole(role) ? role === 'observing' : wasObserver;
+    this.contacts.set(sid, { requestedMs, state: role ?? 'looking', isObserver });
     const knownEpoch = this.statuses.get(sid)?.event.epoch;
     const isReelected = knownEpoch !== undefined && knownEpoch !== epochOf(zxid);
     if (isReelected && !this.isFrozen) this.statuses.delete(sid);

@@ -2,6 +2,9 @@
 import type { EventBody, RunEvent, RunStatus, TimedRequest } from '../record.ts';
 import type { RunClock } from './run-clock.ts';
 
+/** Limits memory use, because all requests are kept until the final checks. */
+export const REQUESTS_MAX = 400_000;
+
 type ClientState = Extract<EventBody, { type: 'client' }>['state'];
 
 interface Client {
@@ -32,6 +35,10 @@ export class Recorder {
     this.events.push(event);
     this.onEvent(event);
     return event;
+  }
+
+  nextFaultId(): number {
+    return this.events.filter(({ type }) => type === 'fault').length;
   }
 
   recordConnection(name: string, state: ClientState, board?: number): void {

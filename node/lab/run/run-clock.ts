@@ -11,6 +11,8 @@ export type Maybe<T> = T | null | undefined | false;
 
 export class RunClock {
   readonly signal: AbortSignal;
+  /** While this is true, every wait with a timeout times out at once. */
+  isWaitingFutile = (): boolean => false;
   private readonly originMs = performance.now();
   private readonly stalls: { readonly fromMs: number; readonly toMs: number }[] = [];
   private lastCheckMs = 0;
@@ -55,6 +57,7 @@ export class RunClock {
       if (result !== null && result !== undefined && result !== false) return result;
       const nowMs = this.nowMs();
       if (nowMs - fromMs - this.stalledMs(fromMs, nowMs) >= timeoutMs) break;
+      if (Number.isFinite(timeoutMs) && this.isWaitingFutile()) break;
       await this.sleep(POLL_MS);
     }
     return null;

@@ -17,9 +17,10 @@ import { openBoards } from '../boards/open-boards.ts';
 import { checkBoardGuarantees, checkNoCrash, checkRecovery } from '../guarantees/after-run.ts';
 import { Guarantee } from '../guarantees/catalog.ts';
 import { conclude, type RunFindings } from '../guarantees/conclusion.ts';
+import { checkOutageGuarantees, summarizeOutages } from '../guarantees/during-outages.ts';
 import { awaitEpoch } from '../guarantees/elections.ts';
 import { logLines } from '../guarantees/findings.ts';
-import type { Phase, RunListener, RunMetadata, RunRecord } from '../record.ts';
+import type { Phase, RunMetadata, RunRecord } from '../record.ts';
 import { formatCount, formatElapsed, toSentence } from '../report/format.ts';
 import { expandSteps, type PlannedStep } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -28,22 +29,22 @@ import type { RunningWorkload, WorkloadContext } from '../workload.ts';
 import { BoardStates } from './board-states.ts';
 import { boardsText } from './fault-text.ts';
 import { LAB_ZNODE, resetLabTree } from './lab-tree.ts';
+import { isKilledByHand, type Operator, REBOOT_MS, runOpenStep } from './open-step.ts';
+import { Outages } from './outages.ts';
 import { findIncompatibility } from './real-compatibility.ts';
-import { Recorder } from './recorder.ts';
+import { REQUESTS_MAX, Recorder } from './recorder.ts';
 import { RunClock } from './run-clock.ts';
 import { awaitAllBoards, type RunState } from './run-state.ts';
 import { recordSelfCare } from './self-care-events.ts';
 import { StepExecutor } from './step-executor.ts';
 import { createWorkloadContext } from './workload-context.ts';
 
-/** Limits memory use, because all requests are kept until the final checks. */
-const REQUESTS_MAX = 400_000;
+const UNCHECKED_DATA = `Znodes outside ${LAB_ZNODE} were not read, so they were not checked.`;
 
-export interface RunOptions extends Pick<RunMetadata, 'version' | 'seed' | 'command'> {
+export interface RunOptions extends Operator, Pick<RunMetadata, 'version' | 'seed' | 'command'> {
   readonly scenario: Scenario;
   readonly boards: Pick<BoardsOptions, 'kind' | 'other' | 'real'>;
   readonly waitTimeoutMs: number;
-  readonly listener: RunListener;
   readonly signal: AbortSignal;
 }
 
@@ -61,6 +62,7 @@ class Run {
   private readonly votes: CapturedVote[] = [];
   private readonly exits: RunState['exits'] = [];
   private boards: Boards | null = null;
+  private outages: Outages | undefined;
   private fullDiskFindings: RunFindings | undefined;
 
   constructor(options: RunOptions) {
@@ -76,7 +78,10 @@ class Run {
     try {
       const abortReason = await this.open();
       const metadata = createMetadata(this.options, this.boards?.all ?? []);
-      listener.onStart(metadata, () => this.recorder.status());
+      listener.onStart(metadata, () => ({
+        ...this.recorder.status(),
+        settledMs: scenario.isOpenEnded ? this.outages?.settledMs : undefined,
+      }));
       if (abortReason !== undefined) this.recorder.add({ type: 'not tried', text: abortReason });
       const runFindings =
         abortReason === undefined
@@ -109,6 +114,7 @@ class Run {
       this.boards = await openBoards({
         ...boards,
         layout: scenario.layout,
+        rebootMs: scenario.isOpenEnded ? REBOOT_MS : undefined,
         onEvent: (event) => this.onBoardEvent(event),
         onVote: scenario.workload.capturesVotes
           ? (vote) => this.votes.push({ ...vote, atMs: this.clock.toRunTime(vote.atMs) })
@@ -122,8 +128,11 @@ class Run {
   }
 
   private onBoardEvent(event: BoardEvent): void {
-    this.states.onBoardEvent(event);
-    if (event.type !== 'ended' || event.isRequested || this.boards === null) return;
+    const isInvited = this.options.scenario.isOpenEnded && isKilledByHand(event);
+    this.states.onBoardEvent(
+      isInvited && event.type === 'ended' ? { ...event, isRequested: true } : event,
+    );
+    if (event.type !== 'ended' || event.isRequested || isInvited || this.boards === null) return;
     try {
       checkDiskSpace(this.boards.all.length, 'running');
     } catch (error) {
@@ -167,7 +176,8 @@ class Run {
       return await model.finish();
     }
 
-    const run: RunState = { ...shared, states, boards, exits };
+    this.outages = new Outages({ ...shared, states, boards });
+    const run: RunState = { ...shared, states, boards, exits, outages: this.outages };
     const executor = new StepExecutor(run, 'ask' in (this.options.boards.real?.switching ?? {}));
     const context = createWorkloadContext({ ...shared, inject: (fault) => executor.inject(fault) });
     const initialFaults = expandSteps(scenario.initialFaults, context.boardIds, seed);
@@ -183,6 +193,7 @@ class Run {
     this.enterPhase('starting');
     await this.executePlan(initialFaults, executor, null);
     await this.start(run);
+    void run.outages.watch();
     try {
       return await this.runSteps(run, executor, context, plan);
     } catch (error) {
@@ -199,7 +210,7 @@ class Run {
     context: WorkloadContext,
     plan: readonly PlannedStep[],
   ): Promise<RunFindings> {
-    const { scenario, boards, clock } = run;
+    const { scenario, boards, clock, outages } = run;
     const workload = await scenario.workload.start(context).catch((error: unknown) => {
       if (!(error instanceof BoardsError) || scenario.initialFaults.length === 0) throw error;
       throw new BoardsError(
@@ -210,10 +221,14 @@ class Run {
 
     await awaitEpoch(run);
     this.enterPhase('running');
-    await this.executePlan(plan, executor, workload);
+    if (scenario.isOpenEnded) await runOpenStep(run, plan[0]?.ms ?? 0, this.options);
+    else await this.executePlan(plan, executor, workload);
     await executor.repairAll();
 
     this.enterPhase('settling');
+    // A user who ends the run with real boards unplugged wants the report now.
+    if (!scenario.isOpenEnded || boards.kind !== 'real') await outages.awaitReturn();
+    clock.isWaitingFutile = () => outages.isMajorityOffline;
     const recovery = await checkRecovery(run);
     await awaitEpoch(run);
     const result = await workload.finish();
@@ -221,12 +236,20 @@ class Run {
     this.enterPhase('judging');
     const findings = {
       ...(await checkBoardGuarantees(run, result)),
+      ...(scenario.isOpenEnded ? checkOutageGuarantees(run, outages.periods) : {}),
       [Guarantee.recovery]: recovery,
     };
-    if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'absent', clock.signal))) {
+    const remarks = summarizeOutages(run, findings);
+    if (this.options.boards.real?.allowsData) remarks.push(UNCHECKED_DATA);
+    const isIncomplete = !scenario.isOpenEnded && outages.offline.length > 0;
+    const online = boards.all.filter(({ sid }) => !outages.offline.includes(sid));
+    if (
+      boards.kind === 'real' &&
+      (outages.isMajorityOffline || !(await resetLabTree(online, 'absent', clock.signal)))
+    ) {
       context.note(`${LAB_ZNODE} could not be removed; the next run will remove it.`);
     }
-    return { ...result, findings, abortReason: executor.abortReason };
+    return { ...result, findings, remarks, isIncomplete, abortReason: executor.abortReason };
   }
 
   private async start(run: RunState): Promise<void> {
@@ -296,8 +319,14 @@ function createMetadata(
     command,
     startedAt: new Date().toISOString(),
     boards: boards.map(
-      ({ sid, isObserver, domains: { [DOMAIN.rack]: rack, [DOMAIN.supply]: supply } }) => ({
+      ({
+        sid,
+        hostName,
+        isObserver,
+        domains: { [DOMAIN.rack]: rack, [DOMAIN.supply]: supply },
+      }) => ({
         id: sid,
+        ...(hostName === undefined ? {} : { name: hostName }),
         isObserver,
         ...(rack === undefined ? {} : { rack }),
         ...(supply === undefined ? {} : { supply }),

@@ -3,6 +3,7 @@ import type { BoardEvent, Boards } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { BoardStates } from './board-states.ts';
+import type { Outages } from './outages.ts';
 import type { Recorder } from './recorder.ts';
 import type { RunClock } from './run-clock.ts';
 
@@ -12,6 +13,7 @@ export interface RunState {
   readonly recorder: Recorder;
   readonly boards: Boards;
   readonly states: BoardStates;
+  readonly outages: Outages;
   /** The timeout for anything that must eventually happen, such as an election. */
   readonly waitTimeoutMs: number;
   readonly faults: InjectedFault[];
@@ -41,11 +43,16 @@ export interface InjectedFault {
 }
 
 /** Waits until a new poll shows every board serving. On timeout, returns those that are not. */
-export async function awaitAllBoards(run: RunState): Promise<number[]> {
+export async function awaitAllBoards(
+  run: RunState,
+  isExempt = (_sid: number): boolean => false,
+): Promise<number[]> {
   const { clock, boards, states, waitTimeoutMs } = run;
   const sinceMs = clock.nowMs();
   const missing = (): number[] =>
-    boards.all.map(({ sid }) => sid).filter((sid) => !states.isServing(sid, sinceMs));
+    boards.all
+      .map(({ sid }) => sid)
+      .filter((sid) => !states.isServing(sid, sinceMs) && !isExempt(sid));
   await clock.until(waitTimeoutMs, () => missing().length === 0);
   return missing();
 }

@@ -26,7 +26,7 @@ export class StepExecutor {
   abortReason: string | undefined;
   private readonly run: RunState;
   private readonly isManual: boolean;
-  private readonly active = new Map<InjectedFault, InjectionHandle>();
+  private readonly active = new Map<InjectedFault, InjectionHandle & { readonly id: number }>();
   private lastTargets: readonly number[] = [];
   /** The current members of the ensemble; undefined until a board is replaced. */
   private members: readonly number[] | undefined;
@@ -198,7 +198,7 @@ export class StepExecutor {
     sids: readonly number[],
     durationMs: number | undefined,
   ): Promise<void> {
-    const { boards, clock, recorder, states, faults } = this.run;
+    const { boards, clock, recorder, states, faults, outages } = this.run;
     clock.signal.throwIfAborted();
     const support = boards.support(fault);
     if (support.level === 'none') return this.abortAt(step, support.reason);
@@ -206,19 +206,15 @@ export class StepExecutor {
     const voters = eventsOf(recorder.events, 'voters').at(-1)?.voters;
     const { label, text } = faultText(fault, leader);
     if (fault.kind === 'power') states.unplugging = sids;
+    outages.switching = sids;
     const handle = await boards.inject(fault);
+    outages.switching = [];
     states.unplugging = [];
     const fromMs = clock.toRunTime(handle.atMs);
     const caveat = support.level === 'partial' ? toSentence(support.reason) : undefined;
+    const id = recorder.nextFaultId();
     recorder.add(
-      {
-        type: 'fault',
-        id: faults.length,
-        boards: sids,
-        label,
-        text,
-        ...this.manualDelayOf(handle),
-      },
+      { type: 'fault', id, boards: sids, label, text, ...this.manualDelayOf(handle) },
       fromMs,
     );
     if (fault.kind === 'power') for (const sid of sids) this.recordPowerChange(sid, false, handle);
@@ -237,7 +233,7 @@ export class StepExecutor {
       toMs: Number.POSITIVE_INFINITY,
     };
     faults.push(injectedFault);
-    this.active.set(injectedFault, handle);
+    this.active.set(injectedFault, { ...handle, id });
     if (durationMs === undefined) return;
     await clock.sleep(durationMs);
     await this.repair([injectedFault]);
@@ -269,7 +265,7 @@ export class StepExecutor {
     faultsToRepair: readonly InjectedFault[],
     faultsToAwait = faultsToRepair,
   ): Promise<void> {
-    const { clock, recorder, faults } = this.run;
+    const { clock, recorder } = this.run;
     await this.awaitGuarantees(faultsToAwait);
     for (const injectedFault of faultsToRepair) {
       clock.signal.throwIfAborted();
@@ -281,10 +277,7 @@ export class StepExecutor {
       const atMs = clock.toRunTime(effect.atMs);
       const others = [...this.active.keys()].map(({ fault }) => fault);
       const text = repairText(injectedFault.fault, others);
-      recorder.add(
-        { type: 'repair', id: faults.indexOf(injectedFault), text, ...this.manualDelayOf(effect) },
-        atMs,
-      );
+      recorder.add({ type: 'repair', id: handle.id, text, ...this.manualDelayOf(effect) }, atMs);
       for (const sid of injectedFault.sids) {
         if (!this.getActiveFaults(sid).some(({ fault }) => fault.kind === 'power'))
           this.recordPowerChange(sid, true, effect);

@@ -19,7 +19,14 @@ import { ClientGuarantee } from '../guarantees/client-guarantees.ts';
 import type { Workload } from '../workload.ts';
 import { estimatePlanSize } from './plan.ts';
 import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
-import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
+import {
+  type Action,
+  type FaultStep,
+  MINUTES_MAX,
+  OPEN_STEP,
+  type Scenario,
+  type Step,
+} from './scenario.ts';
 import { parseAction } from './sentences.ts';
 import { didYouMean, formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
 import {
@@ -58,14 +65,13 @@ const WORKLOADS = [
 const FILE_BYTES_MAX = 64 * 1024;
 const CLIENTS_MAX = 16;
 const STEPS_MAX = 1000;
-const MINUTES_MAX = 30;
 
 /** The message is shown to the user and has one line per error. */
 export class ScenarioError extends Error {}
 
-/** Throws ScenarioError or TextFileError. */
-export function readScenario(file: string): Scenario {
-  return parseScenario(file, readTextFile(file, FILE_BYTES_MAX).text);
+/** Throws ScenarioError or TextFileError. For real boards, steps may name any server id. */
+export function readScenario(file: string, isReal = false): Scenario {
+  return parseScenario(file, readTextFile(file, FILE_BYTES_MAX).text, isReal);
 }
 
 export function listScenarioNames(folder: string): string[] {
@@ -77,10 +83,11 @@ export function listScenarioNames(folder: string): string[] {
 }
 
 /** Takes the name of a scenario in `folder`, or a path. Throws like `readScenario`. */
-export function findScenario(folder: string, nameOrFile: string): Scenario {
+export function findScenario(folder: string, nameOrFile: string, isReal = false): Scenario {
   const names = listScenarioNames(folder);
   if (names.includes(nameOrFile)) return readScenario(path.join(folder, `${nameOrFile}.yaml`));
-  if (/[./\\]/.test(nameOrFile) || fs.existsSync(nameOrFile)) return readScenario(nameOrFile);
+  if (/[./\\]/.test(nameOrFile) || fs.existsSync(nameOrFile))
+    return readScenario(nameOrFile, isReal);
   const file = [`${nameOrFile}.yaml`, `${nameOrFile}.yml`].find((it) => fs.existsSync(it));
   throw new ScenarioError(
     `${quote(nameOrFile)} is neither a scenario nor a file; ` +
@@ -88,10 +95,10 @@ export function findScenario(folder: string, nameOrFile: string): Scenario {
   );
 }
 
-export function parseScenario(file: string, text: string): Scenario {
+export function parseScenario(file: string, text: string, isReal = false): Scenario {
   const yaml = new YamlValues(text);
   const scenario =
-    yaml.problems.length === 0 ? buildScenario(yaml, path.parse(file).name, text) : null;
+    yaml.problems.length === 0 ? buildScenario(yaml, path.parse(file).name, text, isReal) : null;
   if (scenario !== null && yaml.problems.length === 0) return scenario;
   const errors = yaml.problems.sort((a, b) => a.line - b.line);
   const lines = text.split('\n');
@@ -103,7 +110,7 @@ export function parseScenario(file: string, text: string): Scenario {
   throw new ScenarioError(messages.join('\n'));
 }
 
-function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
+function buildScenario(yaml: YamlValues, name: string, text: string, isReal: boolean): Scenario {
   const keys = yaml.entries(yaml.root, 'boards: 3');
   const workload = yaml.read(keys.get('workload'), parseWorkload) ?? MIXED;
   for (const [key, value] of keys) {
@@ -131,13 +138,17 @@ function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
     if (requirement)
       throw new ScenarioValueError(`the workload ${workload.name} needs ${requirement}`);
   });
-  const reader = new StepReader(yaml, boards, workload);
+  const reader = new StepReader(yaml, boards, workload, isReal);
   const initialFaults = yaml.list(keys.get('from the start'), (value) =>
     reader.initialFault(value),
   );
   const steps = reader.steps(keys.get('steps'));
   yaml.read(keys.get('steps'), () => {
     const { count, ms } = estimatePlanSize(steps, boards.length);
+    if (reader.isOpenEnded && (steps.length > 1 || steps[0]?.type !== OPEN_STEP))
+      throw new ScenarioValueError(`"${OPEN_STEP}" must be the only step; remove the others`);
+    if (reader.isOpenEnded && workload !== MIXED && workload !== BUSY)
+      throw new ScenarioValueError(`"${OPEN_STEP}" needs the workload mixed or busy`);
     if (count > STEPS_MAX)
       throw new ScenarioValueError(
         `the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`,
@@ -163,6 +174,7 @@ function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
     workload,
     initialFaults,
     steps,
+    isOpenEnded: reader.isOpenEnded,
     guarantees: readGuarantees(yaml, keys, workload, faultKinds.has('power')),
   };
 }
@@ -217,13 +229,16 @@ function readGuarantees(
 
 class StepReader {
   readonly faultKinds = new Set<FaultKind>();
+  isOpenEnded = false;
   private readonly yaml: YamlValues;
   private readonly boards: readonly BoardSpec[];
   private readonly workload: Workload;
+  private readonly isReal: boolean;
   /** "That board" requires an earlier step that specifies a board. */
   private isBoardNamed = false;
 
-  constructor(yaml: YamlValues, boards: readonly BoardSpec[], workload: Workload) {
+  constructor(yaml: YamlValues, boards: readonly BoardSpec[], workload: Workload, isReal: boolean) {
+    this.isReal = isReal;
     this.yaml = yaml;
     this.boards = boards;
     this.workload = workload;
@@ -269,7 +284,13 @@ class StepReader {
   }
 
   private action(value: YamlValue): Action {
-    const step = parseAction(readSentence(value), this.boards, this.workload.steps ?? []);
+    const step = parseAction(
+      readSentence(value),
+      this.boards,
+      this.workload.steps ?? [],
+      this.isReal,
+    );
+    this.isOpenEnded ||= step.type === OPEN_STEP;
     if (step.type !== 'fault' && step.type !== 'replace') return step;
     const ambiguousTarget = step.target.find(
       (part) => part === 'that board' || part === 'the others',

@@ -5,6 +5,9 @@ import type { Workload } from '../workload.ts';
 import type { Target } from './targets.ts';
 import type { TimeRange } from './times.ts';
 
+export const MINUTES_MAX = 30;
+export const OPEN_STEP = 'let anyone pull any plug';
+
 export interface Scenario {
   readonly name: string;
   readonly title: string;
@@ -18,6 +21,8 @@ export interface Scenario {
   /** Injected before the servers start. */
   readonly initialFaults: readonly FaultStep[];
   readonly steps: readonly Step[];
+  /** Its only step is `OPEN_STEP`: people cause the faults, and end the run. */
+  readonly isOpenEnded: boolean;
   readonly guarantees: readonly {
     /** The guarantee, as written in the scenario file. */
     readonly promise: string;
@@ -35,7 +40,11 @@ export type Action =
   | FaultStep
   | ReplaceStep
   | { readonly type: 'grow'; readonly sentence: string; readonly bytes: number }
-  | { readonly type: 'wait'; readonly sentence: string; readonly time: TimeRange }
+  | {
+      readonly type: 'wait' | typeof OPEN_STEP;
+      readonly sentence: string;
+      readonly time: TimeRange;
+    }
   | { readonly type: FixedSentence | 'workload'; readonly sentence: string };
 
 export const FIXED_SENTENCES = [

@@ -2,7 +2,14 @@
 import { isTypo } from '../../config/spelling.ts';
 import type { BoardSpec } from '../boards/boards.ts';
 import { parseAmount } from './amounts.ts';
-import { type Action, type FaultStep, FIXED_SENTENCES, type ReplaceStep } from './scenario.ts';
+import {
+  type Action,
+  type FaultStep,
+  FIXED_SENTENCES,
+  MINUTES_MAX,
+  OPEN_STEP,
+  type ReplaceStep,
+} from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
 import { didYouMean, formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
@@ -13,6 +20,7 @@ const JITTER_MS_MAX = 1000;
 const CLOCK_JUMP_MS_MAX = 3650 * 86_400_000;
 const WORDS_MAX = 30;
 const WAIT = /^wait (?:for )?([\d.-].*)$/;
+const OPEN = new RegExp(`^${OPEN_STEP}(?: for (.+))?$`);
 const GROW = /^grow the tree to (.+)$/;
 const REPLACE = /^replace (.+) with (.+)$/;
 /** Matches unsupported repair steps, to give a specific error. */
@@ -174,6 +182,7 @@ export const STEP_EXAMPLES: readonly string[] = [
   ...FIXED_SENTENCES,
   'replace the leader with board 4',
   'grow the tree to 20MB',
+  OPEN_STEP,
   ...FAULT_SENTENCES.map(({ example }) => example),
 ];
 
@@ -182,6 +191,7 @@ export function parseAction(
   sentence: string,
   boards: readonly BoardSpec[],
   workloadSteps: readonly string[],
+  isReal = false,
 ): Action {
   const workloadStep = workloadSteps.find((step) => step.toLowerCase() === sentence);
   if (workloadStep !== undefined) return { type: 'workload', sentence: workloadStep };
@@ -193,11 +203,15 @@ export function parseAction(
         formatSuggestion(sentence, ['wait 2s', ...workloadSteps]),
     );
   }
+  const [isOpen, limit = `${MINUTES_MAX}m`] = OPEN.exec(sentence) ?? [];
+  if (isOpen) return { type: OPEN_STEP, sentence, time: parseTimeRange(limit) };
   if (REPLACE.test(sentence)) return parseReplacement(sentence, boards);
   const [, size] = GROW.exec(sentence) ?? [];
   if (size !== undefined) return { type: 'grow', sentence, bytes: parseAmount(size, 'tree size') };
   const type = FIXED_SENTENCES.find((fixed) => fixed === sentence);
-  return type === undefined ? parseFault(sentence, boards, workloadSteps) : { type, sentence };
+  return type === undefined
+    ? parseFault(sentence, boards, workloadSteps, isReal)
+    : { type, sentence };
 }
 
 function parseReplacement(sentence: string, boards: readonly BoardSpec[]): ReplaceStep {
@@ -216,6 +230,7 @@ function parseFault(
   sentence: string,
   boards: readonly BoardSpec[],
   workloadSteps: readonly string[],
+  isReal: boolean,
 ): FaultStep {
   const [, clause = sentence, duration] = /^(?!wait )(.+) for (.+)$/.exec(sentence) ?? [];
   for (const { pattern, read, isMomentary, needsDuration } of FAULT_SENTENCES) {
@@ -227,8 +242,8 @@ function parseFault(
     const step: FaultStep = {
       type: 'fault',
       sentence,
-      target: parseTarget(who, boards),
-      other: other === undefined ? [] : parseTarget(other, boards),
+      target: parseTarget(who, boards, isReal),
+      other: other === undefined ? [] : parseTarget(other, boards, isReal),
       createFault: read(amount, boards),
       ...(time === undefined ? {} : { time: parseTimeRange(time) }),
     };

@@ -29,14 +29,15 @@ type TargetPart =
   | { readonly domain: string; readonly name: string };
 export type Target = readonly TargetPart[];
 
-export function parseTarget(text: string, boards: readonly BoardSpec[]): Target {
-  return text.split(/,? and |, ?/).map((part) => parsePart(part, boards));
+/** Real boards have their own ids, which `findAbsentTarget` checks before the first step. */
+export function parseTarget(text: string, boards: readonly BoardSpec[], isReal = false): Target {
+  return text.split(/,? and |, ?/).map((part) => parsePart(part, boards, isReal));
 }
 
-function parsePart(text: string, boards: readonly BoardSpec[]): TargetPart {
+function parsePart(text: string, boards: readonly BoardSpec[], isReal: boolean): TargetPart {
   const [, number] = /^(?:boards? ?)?(\d+)$/.exec(text) ?? [];
   if (number !== undefined) {
-    if (boards[Number(number) - 1] !== undefined) return Number(number);
+    if (isReal || boards[Number(number) - 1] !== undefined) return Number(number);
     throw new ScenarioValueError(
       `there is no board ${number}; use a number from 1 to ${boards.length}`,
     );

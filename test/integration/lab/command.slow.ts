@@ -141,11 +141,12 @@ describe('picket lab', () => {
   });
 
   it('runs all scenarios with --all, where "not tried" is not a failure', async (t) => {
-    // Keep only two scenarios that start no server in this copy of the package.
+    // Keep two scenarios that start no server in this copy of the package, and one to be skipped.
     const list = path.join(home, 'deploy/lab');
     t.after(() => fs.cpSync(path.join(REPO_DIR, 'deploy/lab'), list, { recursive: true }));
     for (const file of fs.readdirSync(list))
-      if (!['generals.yaml', 'upgrade.yaml'].includes(file)) fs.rmSync(path.join(list, file));
+      if (!['generals.yaml', 'pull-any-plug.yaml', 'upgrade.yaml'].includes(file))
+        fs.rmSync(path.join(list, file));
     const lab = new Lab('run --all --seed 5 --json');
     assert.equal(await lab.exitCode, 0, lab.stderr);
     assert.deepEqual(
@@ -216,6 +217,9 @@ describe('picket lab', () => {
     const refusals = {
       'run --all --boards real --inventory none.json': /--all is not allowed on real boards/,
       'run split-brain --inventory none.json': /add --boards real/,
+      'run pull-any-plug --allow-data': /--allow-data is only for real boards/,
+      'run split-brain --boards real --addresses 127.0.0.1:1 --allow-data':
+        /only for pull-any-plug/,
       'run generals upgrade --other .': /^picket lab: --other .* has no dist/,
       'run splitbrain': /did you mean "split-brain"/,
       'run split-brain mine.yaml': /^picket lab: mine.yaml:2: there is no board 7/,

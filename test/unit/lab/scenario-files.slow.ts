@@ -254,11 +254,11 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
     .filter(({ language }) => language === 'yaml')
     .map(({ text }) => text);
   const software = { 'board 1': 'other' };
-  const steps = listed('step').filter((step) => !step.startsWith('replace'));
-  const replacements = listed('step').filter((step) => !steps.includes(step));
+  const steps = listed('step').filter((step) => !/^(replace|let) /.test(step));
+  const others = listed('step').filter((step) => !steps.includes(step));
   examples.push(
     JSON.stringify({ software, steps, 'must hold': listed('guarantee') }),
-    JSON.stringify({ boards: 4, spares: 'board 4', steps: replacements }),
+    ...others.map((step) => JSON.stringify({ boards: 4, spares: 'board 4', steps: step })),
   );
   assert.deepEqual(examples.flatMap(parseErrors), []);
   const manual = pages()

@@ -85,6 +85,7 @@ export class LocalBoard implements Board {
     this.spec = spec;
     this.server = new ServerService({
       launch: () => this.launch(),
+      rebootMs: options.rebootMs,
       onExit: (how, isRequested) => {
         options.onEvent?.({ type: 'ended', atMs: performance.now(), sid, how, isRequested });
       },

@@ -29,6 +29,7 @@ import { checkDiskSpace } from './disk-space.ts';
 import { checkFaultSupport } from './fault-support.ts';
 import { LocalBoard, type LocalEnvironment } from './local-board.ts';
 import { COOL_CELSIUS, setTemperature } from './sensors.ts';
+import { CAN_FREEZE } from './server-service.ts';
 import { computeWiring } from './wiring.ts';
 
 const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['power', 'kill', 'stop', 'damage'];
@@ -89,6 +90,17 @@ export class LocalBoards implements Boards {
       ...['--server', servers.map(({ client }) => formatHostPort(client)).join()],
       ...['--config', config, '--login-file', login],
     ]);
+  }
+
+  revive(): void {
+    for (const board of this.all) {
+      if (CAN_FREEZE) board.server.signal('SIGCONT');
+      this.startServer(board);
+    }
+  }
+
+  pidOf(sid: number): number | undefined {
+    return this.board(sid).server.pid;
   }
 
   log(sid: number, lines: number): ValueOrReason<readonly string[]> {

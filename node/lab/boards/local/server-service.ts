@@ -21,6 +21,8 @@ export const CAN_FREEZE = process.platform !== 'win32';
 
 export interface ServerHandlers {
   readonly launch: () => ChildProcess;
+  /** See `BoardsOptions.rebootMs`. */
+  readonly rebootMs?: number | undefined;
   readonly onExit: (exitStatus: number | string, isRequested: boolean) => void;
 }
 
@@ -34,6 +36,10 @@ export class ServerService {
 
   constructor(handlers: ServerHandlers) {
     this.handlers = handlers;
+  }
+
+  get pid(): number | undefined {
+    return this.child?.pid;
   }
 
   start(): void {
@@ -73,8 +79,9 @@ export class ServerService {
 
   private handleExit(exitStatus: number | string): void {
     this.child = null;
-    if (this.shouldRun && !NO_RESTART_EXITS.includes(exitStatus)) {
-      this.restartTimer = setTimeout(() => this.restartProcess(), RESTART_MS);
+    const { rebootMs } = this.handlers;
+    if (this.shouldRun && (rebootMs !== undefined || !NO_RESTART_EXITS.includes(exitStatus))) {
+      this.restartTimer = setTimeout(() => this.restartProcess(), rebootMs ?? RESTART_MS);
     }
     this.handlers.onExit(exitStatus, !this.shouldRun);
   }

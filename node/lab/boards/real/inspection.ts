@@ -14,7 +14,7 @@ import { ErrorCode } from '../../../core/request/error-code.ts';
 import { childPath, isInSubtree } from '../../../core/tree/path.ts';
 import { decodeBoards } from '../../../ensemble/boards-response.ts';
 import { REGISTRY_SERVICE } from '../../../isos/paths.ts';
-import { BoardsError } from '../boards.ts';
+import { BoardsError, type RealOptions } from '../boards.ts';
 import type { ListedBoard } from './listed-boards.ts';
 
 const RESPONSE_TIMEOUT_MS = 5000;
@@ -34,12 +34,12 @@ export interface InspectedBoard extends ListedBoard {
 
 export async function inspect(
   listedBoards: readonly ListedBoard[],
-  labZnode: string,
+  options: RealOptions,
 ): Promise<InspectedBoard[]> {
   const boards = await Promise.all(listedBoards.map(identify));
   for (const board of boards) checkMembers(board, boards);
   // Check every board: boards that do not report their members may be in different ensembles.
-  for (const board of boards) await checkTree(board, labZnode);
+  for (const board of boards) await checkTree(board, options);
   return boards.sort((a, b) => a.sid - b.sid);
 }
 
@@ -85,9 +85,12 @@ function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]):
   throw new BoardsError(`${problem}: list all boards of one ensemble`);
 }
 
-async function checkTree(board: ListedBoard, labZnode: string): Promise<void> {
-  const remedy = 'the lab runs only on an ensemble without application data';
-  const paths = await listUsedPaths(board).catch((error: Error) => {
+async function checkTree(board: ListedBoard, { labZnode, allowsData }: RealOptions): Promise<void> {
+  const remedy = allowsData
+    ? 'see picket status'
+    : 'the lab runs only on an ensemble without application data, except for ' +
+      'pull-any-plug with --allow-data';
+  const paths = await listUsedPaths(board, allowsData).catch((error: Error) => {
     if (error instanceof LoginError) throw new BoardsError(error.message);
     if (hasCode(error, ErrorCode.sessionClosedRequireSaslAuth)) {
       const options = 'SASL (--sasl-file) or a certificate (--cert-file)';
@@ -104,7 +107,7 @@ async function checkTree(board: ListedBoard, labZnode: string): Promise<void> {
 }
 
 /** The topmost znodes other than the servers' registry entries, plus the root if it has data. */
-async function listUsedPaths(board: ListedBoard): Promise<string[]> {
+async function listUsedPaths(board: ListedBoard, allowsData = false): Promise<string[]> {
   const connectString = formatHostPort(board.client);
   const { dial } = board.client;
   const client = new ZooKeeperClient({
@@ -114,6 +117,8 @@ async function listUsedPaths(board: ListedBoard): Promise<string[]> {
   });
   try {
     await client.connect();
+    // The session was still worth opening, because it tests the login.
+    if (allowsData) return [];
     await client.sync('/');
     const used = (await client.getData('/')).stat.dataLength > 0 ? ['/'] : [];
     const parents = ['/'];

@@ -93,21 +93,21 @@ function parseBoard(name: string, variables: unknown, isSecure: boolean): Listed
       `${problem}, which ansible-inventory does not expand: use a literal value`,
     );
   };
-  const parseNumber = (key: string, value: string, max: number): number => {
-    if (/^\d+$/.test(value) && Number(value) >= 1 && Number(value) <= max) return Number(value);
-    throw new BoardsError(`${key} of ${name} is ${value}: use a number from 1 to ${max}`);
+  const parseNumber = (key: string, value: string, min = 1, max = 65_535): number => {
+    if (/^\d+$/.test(value) && Number(value) >= min && Number(value) <= max) return Number(value);
+    throw new BoardsError(`${key} of ${name} is ${value}: use a number from ${min} to ${max}`);
   };
   const host = getText('picket_address') || getText('ansible_host') || name;
   const port = isSecure
-    ? parseNumber('picket_tls_port', getText('picket_tls_port') || SECURE_PORT, 65_535)
-    : parseNumber('clientPort', getText('picket_settings', 'clientPort') ?? CLIENT_PORT, 65_535);
+    ? parseNumber('picket_tls_port', getText('picket_tls_port') || SECURE_PORT)
+    : parseNumber('clientPort', getText('picket_settings', 'clientPort') ?? CLIENT_PORT);
   const domains = Object.entries(DOMAINS).map(([domain, key]) => [domain, getText(key)]);
   const isosPort = inventoryText(variables, 'picket_isos_port');
   const registry = isosPort ? { 'picket.isos.port': isosPort } : {};
   return {
     name,
     client: { host, port },
-    sid: parseNumber('picket_id', getText('picket_id') ?? 'missing', 254),
+    sid: parseNumber('picket_id', getText('picket_id') ?? 'missing', 0, 254),
     domains: Object.fromEntries(domains.filter(([, value]) => value !== undefined)),
     settings: Object.assign({}, fieldOf(variables, 'picket_settings'), registry),
   };

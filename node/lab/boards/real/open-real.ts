@@ -23,10 +23,10 @@ export async function openReal({ real, layout }: BoardsOptions): Promise<Boards>
   if (layout.boards.some(({ program = 'this', servers }) => program !== 'this' || servers)) {
     throw new LayoutError('the lab cannot change the software or the server list of a real board');
   }
-  const { from, switching, labZnode, access } = real;
-  const inspected = await inspect(loadBoardList(from, access), labZnode);
+  const { from, switching, access } = real;
+  const inspected = await inspect(loadBoardList(from, access), real);
   checkDomains(inspected, layout);
-  const all = inspected.map((board, index) => createBoard(board, index, layout));
+  const all = inspected.map((board) => createBoard(board, inspected, layout));
   const run = await GuardedRun.open();
   const abortController = new AbortController();
   const { signal } = abortController;
@@ -56,11 +56,13 @@ function checkDomains(boards: readonly InspectedBoard[], layout: Layout): void {
   );
 }
 
-function createBoard(board: InspectedBoard, index: number, layout: Layout): Board {
+function createBoard(board: InspectedBoard, all: readonly InspectedBoard[], layout: Layout): Board {
   const { sid, isObserver, client, settings } = board;
   const isFromInventory = board.domains !== undefined;
   const name = isFromInventory ? board.name : `board ${sid}`;
-  const spec = layout.boards[index];
+  const isHostShared = all.some((other) => other !== board && other.client.host === client.host);
+  const hostName = isFromInventory || isHostShared ? board.name : client.host;
+  const spec = layout.boards[all.indexOf(board)];
   const missingSettingError = (setting: string): LayoutError => {
     return new LayoutError(`${name} needs ${setting}: set it in the inventory's picket_settings`);
   };
@@ -74,5 +76,6 @@ function createBoard(board: InspectedBoard, index: number, layout: Layout): Boar
     if (!Number.isInteger(port)) throw missingSettingError(key);
     ports.set(key, { host: client.host, port });
   }
-  return { sid, name, isObserver, client, ports, domains: { ...spec?.domains, ...board.domains } };
+  const domains = { ...spec?.domains, ...board.domains };
+  return { sid, name, hostName, isObserver, client, ports, domains };
 }
