@@ -4,6 +4,7 @@
  * is wrong, the affected server is running and overwrites it. Last wills are not enough, because:
  *
  * - A connection has only one will, so the board topic stays healthy (`sound`) after a crash.
+ * - After a power cut, the will follows only when the broker's keepalive has run out.
  * - A broker publishes no will for a server that dies while the broker is down.
  * - A server that was removed from the ensemble while it was down cannot clear its own topics.
  */
@@ -27,6 +28,8 @@ export interface PeerWatchOptions {
 
 /** Bounds the memory that a flood of invented topics can use. */
 const PEERS_MAX = 1024;
+/** Two leaders mislead subscribers most, so a former one gets this part of the usual time. */
+const FORMER_LEADER_SHARE = 1 / 3;
 
 interface Peer {
   /** Kept across broker connections: the broker may lose the message while that server is down. */
@@ -38,6 +41,8 @@ interface Peer {
    */
   evidence: 'none' | 'retained' | 'probed' | 'live';
   stateAtMs?: number;
+  /** This server leads, and its view contradicts `state`. */
+  isContradicted?: boolean;
   /** The `state` of the board topic; `lost` if only an earlier connection delivered it. */
   board?: string | undefined;
   pending?: Correction | undefined;
@@ -100,6 +105,7 @@ export class PeerWatch {
     let dueMs = Number.POSITIVE_INFINITY;
     let mustProbe = false;
     for (const [sid, peer] of this.peers) {
+      this.compareWithView(sid, peer, view);
       const pending = this.schedule(sid, peer, view, nowMs);
       if (pending !== undefined && pending.dueMs <= nowMs) {
         mustProbe ||= pending.action === 'probe';
@@ -119,6 +125,20 @@ export class PeerWatch {
     return peer;
   }
 
+  /**
+   * A live message proves nothing once the leader has lost or replaced its server. That server may
+   * be running, and only cut off from the others, so it is probed first, once, and then believed.
+   */
+  private compareWithView(sid: number, peer: Peer, { leaderSid, boards }: EnsembleView): void {
+    const { state, health } = peer.state ?? {};
+    const isLost = boards.find((it) => it.sid === sid)?.role === 'offline';
+    const isContradicted =
+      leaderSid === this.options.sid && health !== undefined && (isLost || state === 'leading');
+    if (isContradicted && !peer.isContradicted && peer.evidence === 'live')
+      peer.evidence = 'retained';
+    peer.isContradicted = isContradicted;
+  }
+
   private schedule(sid: number, peer: Peer, view: EnsembleView, nowMs: number): Peer['pending'] {
     const [action, delayMs = 0] = this.decide(sid, peer, view) ?? [];
     if (action !== peer.pending?.action || delayMs !== peer.pending?.delayMs)
@@ -133,7 +153,9 @@ export class PeerWatch {
     const member = view.boards.find((it) => it.sid === sid);
     if (state !== undefined && state.state !== 'offline') {
       if (evidence === 'live' || member?.role === state.state) return undefined;
-      return [evidence === 'probed' ? 'markOffline' : 'probe', offlineGraceMs];
+      const isFormerLeader = peer.isContradicted && state.state === 'leading';
+      if (evidence !== 'probed') return ['probe', isFormerLeader ? 0 : offlineGraceMs];
+      return ['markOffline', offlineGraceMs * (isFormerLeader ? FORMER_LEADER_SHARE : 1)];
     }
     if (member === undefined)
       return this.mayClearNonMembers(view) ? ['clear', offlineGraceMs] : undefined;

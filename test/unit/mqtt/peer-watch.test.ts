@@ -9,6 +9,8 @@ import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 
 const { offlineGraceMs, reconnectGraceMs } = BRIDGE_LIMITS;
 const FOLLOWING = { state: 'following', sid: 3, health: 'sound' };
+const LEADING = { ...FOLLOWING, state: 'leading' };
+const LOST = { ...UNKNOWN_BOARD, role: 'offline' } as const;
 const WILL = { state: 'offline', sid: 3 };
 const STOPPED = { ...WILL, reason: 'stopped' };
 const MARKED_STATE = 'picket/peer/3/state {"state":"offline","sid":3,"by":1}';
@@ -88,6 +90,34 @@ describe("another server's topics", () => {
     fixture.receive(FOLLOWING);
     assert.deepEqual(fixture.run(APACHE_LEADER), []);
     assert.deepEqual(new Fixture(FOLLOWING).run(viewWith(2, { role: 'following' })), []);
+  });
+
+  it('become offline soon after the leader has lost a server that has no will yet', () => {
+    const fixture = new Fixture(FOLLOWING);
+    fixture.receive(FOLLOWING);
+    assert.deepEqual(fixture.run(viewWith(2, LOST)), [], 'only the leader asks');
+    assert.deepEqual(fixture.run(viewWith(1, LOST), 2 * offlineGraceMs), ['probe', MARKED_STATE]);
+  });
+
+  it('stop naming a former leader within a second', () => {
+    for (const third of [LOST, { role: 'following' } as const]) {
+      const fixture = new Fixture(LEADING);
+      fixture.receive(LEADING);
+      assert.deepEqual(fixture.run(viewWith(3, { role: 'leading' })), []);
+      assert.deepEqual(fixture.run(viewWith(1, third), 1000), ['probe', MARKED_STATE]);
+    }
+  });
+
+  it('are left to a former leader that answers, or that returns', () => {
+    for (const state of ['leading', 'looking', 'following']) {
+      for (const waitMs of [500, 1000]) {
+        const fixture = new Fixture(LEADING);
+        fixture.receive(LEADING);
+        assert.equal(fixture.run(viewWith(1, LOST), waitMs).includes(MARKED_STATE), waitMs > 500);
+        fixture.receive({ ...LEADING, ...{ state } });
+        assert.deepEqual(fixture.run(viewWith(1, LOST)), []);
+      }
+    }
   });
 
   it('become offline on the next broker if the server died with the last one', () => {
