@@ -65,6 +65,7 @@ export function sharedSettings(config: PeerConfig): SharedSettings {
     ...(mqtt && {
       'picket.mqtt.publish': mqtt.publishesAll ? 'all' : 'not all',
       'picket.mqtt.values': mqtt.publishesValues === true,
+      'picket.mqtt.locks': mqtt.publishesLocks === true,
       'picket.mqtt.catchUp': mqtt.servesCatchUp === true,
       'picket.mqtt.fastFailover': mqtt.hasFastFailover === true,
       'picket.mqtt.homeAssistant': mqtt.homeAssistantPrefix !== undefined,

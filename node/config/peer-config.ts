@@ -43,6 +43,8 @@ export interface MqttConfig {
   readonly exclude?: readonly string[];
   /** `picket.mqtt.values`: also publish each znode's raw data as a retained message. */
   readonly publishesValues?: true;
+  /** `picket.mqtt.locks`: also publish who holds each lock. */
+  readonly publishesLocks?: true;
   /** `picket.mqtt.catchUp`: subscribers may request missed events and the state of a subtree. */
   readonly servesCatchUp?: true;
   /** `picket.mqtt.fastFailover`: ping often, because the broker's address can move. */

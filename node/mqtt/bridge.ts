@@ -37,6 +37,7 @@ import { DeletedPaths } from './deleted-paths.ts';
 import { encodePeerState, isTakeOver, type PeerRole, STOPPED } from './envelope.ts';
 import { BRIDGE_LIMITS, type BridgeLimits, ringLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
+import type { NewLockTopics } from './lock-topics.ts';
 import { Outbox } from './outbox.ts';
 import { PathFilter } from './path-filter.ts';
 import { Publisher } from './publisher.ts';
@@ -99,6 +100,8 @@ export class MqttBridge {
   requests: RequestService | undefined;
   /** Set before `start`, if catch-up requests are enabled. */
   startCatchUp: (() => CatchUpService) | undefined;
+  /** Set before `start`, if lock topics are enabled. */
+  newLockTopics: NewLockTopics | undefined;
   /** Creates another connection to the broker, with the same login and no last will. */
   readonly newExtraLink: NewLink;
   readonly ring: ChangeRing;
@@ -229,6 +232,7 @@ export class MqttBridge {
   observe(change: CommittedChange): void {
     if (change.path === BRIDGE_ID_PATH) this.clock.afterIteration(() => this.recheckBridgeId());
     this.requests?.observe(change);
+    this.publisher?.locks?.onChange(change.path);
     if (!this.filter.isSelected(change.path)) return;
     if (change.kind === 'acl' && !this.appliesAcls) return;
     this.health.beforeChange();
@@ -421,6 +425,7 @@ export class MqttBridge {
       publishedTo: this.publishedTo,
       link: this.link,
       newCheckLink: this.newCheckLink,
+      newLockTopics: this.newLockTopics,
       clock: this.clock,
       ring: this.ring,
       source: this.source,

@@ -218,6 +218,12 @@ export function parseStatePath(payload: Uint8Array): string | undefined {
   return typeof path === 'string' && typeof czxid === 'string' ? path : undefined;
 }
 
+/** The `path` of a lock's report (see lock-topics.ts); undefined for other payloads. */
+export function parseLockPath(payload: Uint8Array): string | undefined {
+  const { path, holders } = parsePayload(payload);
+  return typeof path === 'string' && Array.isArray(holders) ? path : undefined;
+}
+
 /** The `state` of a server status payload; undefined for other payloads. */
 export function parsePeerState(payload: Uint8Array): string | undefined {
   const { state } = parsePayload(payload);
@@ -266,7 +272,7 @@ function dataFields(data: Uint8Array | null, length: number, bytesMax: number): 
 }
 
 /** Control characters other than tab, LF and CR count as binary: JSON needs six bytes for each. */
-function isText(bytes: Buffer): boolean {
+export function isText(bytes: Buffer): boolean {
   // An iterator is several times slower.
   for (let i = 0; i < bytes.length; i += 1) {
     const byte = bytes[i] ?? 0;

@@ -4,17 +4,26 @@
  * publish it. The sweep lists the retained messages, compares them with the tree, and yields the
  * paths to clear. Picket's state payloads contain the znode's path, so a message without it belongs
  * to another application and is kept. If the broker may have truncated a listing, the sweep
- * continues subtree by subtree.
+ * continues subtree by subtree. Lock topics are swept separately, in the same way.
  */
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { TreeSource } from './committed-change.ts';
 import type { DeletedPaths } from './deleted-paths.ts';
-import { parseStatePath } from './envelope.ts';
+import { parseLockPath, parseStatePath } from './envelope.ts';
 import type { BridgeLimits } from './limits.ts';
+import type { LockTopics } from './lock-topics.ts';
 import type { PathFilter } from './path-filter.ts';
 import { type ListingOptions, RetainedListing } from './retained-listing.ts';
-import { eventTopic, stateFilter, stateTopic, topicToPath, valueFilter } from './topics.ts';
+import {
+  eventTopic,
+  lockFilter,
+  pathToTopic,
+  stateFilter,
+  stateTopic,
+  topicToPath,
+  valueFilter,
+} from './topics.ts';
 
 export interface OrphanSweepOptions {
   readonly base: string;
@@ -25,6 +34,8 @@ export interface OrphanSweepOptions {
   readonly deleted: DeletedPaths;
   readonly limits: BridgeLimits;
   readonly log: Log;
+  /** Undefined if lock topics are off, which makes all of them orphans. */
+  readonly locks?: LockTopics | undefined;
 }
 
 /** What the broker may retain, from this leader or from earlier ones with other settings. */
@@ -36,8 +47,8 @@ export interface SweepScope {
 
 export interface Orphan {
   readonly path: string;
-  /** Clear only the value topic: the state topic may hold another application's message. */
-  readonly isValueOnly: boolean;
+  /** A `value` is cleared without its state topic, which may hold another application's message. */
+  readonly kind: 'state' | 'value' | 'lock';
 }
 
 interface ListingResult {
@@ -68,6 +79,7 @@ export class OrphanSweep {
   /** A topic with so many children that the broker may have truncated their listing. */
   private truncatedTopic: string | undefined;
   private sawExternalClear = false;
+  private isForLocks = false;
 
   /** `onChange` runs when the sweep has work for the publisher or unblocks it. */
   constructor(options: OrphanSweepOptions, onChange: () => void) {
@@ -77,6 +89,10 @@ export class OrphanSweep {
 
   get isActive(): boolean {
     return this.plan !== undefined || this.orphans.length > 0;
+  }
+
+  get isSweepingZnodes(): boolean {
+    return this.isActive && !this.isForLocks;
   }
 
   /** True if `listNext` should be called once nothing is in flight. */
@@ -102,7 +118,15 @@ export class OrphanSweep {
     this.sawExternalClear = false;
     this.orphans = [];
     this.truncatedTopic = undefined;
+    this.isForLocks = false;
     this.plan = this.sweepAll(scope);
+    this.advance();
+  }
+
+  /** Call while the sweep is not active, and only after every lock has been published. */
+  startForLocks(): void {
+    this.isForLocks = true;
+    this.plan = this.sweepLocks();
     this.advance();
   }
 
@@ -117,7 +141,8 @@ export class OrphanSweep {
   listNext(): void {
     const { nextFilter: filter, plan } = this;
     if (filter === undefined) return;
-    const { outbox, clock, base, limits } = this.options;
+    const { outbox, clock, base, limits, locks } = this.options;
+    const isOfAll = [stateFilter(base), valueFilter(base), lockFilter(base)].includes(filter);
     this.nextFilter = undefined;
     this.result = emptyResult();
     this.listing?.end();
@@ -126,7 +151,8 @@ export class OrphanSweep {
       timers: clock,
       filters: [filter],
       unusedTopic: eventTopic(base, '/'),
-      quietMs: [stateFilter(base), valueFilter(base)].includes(filter) ? limits.sweepQuietMs : 0,
+      isOptional: this.isForLocks && locks === undefined,
+      quietMs: isOfAll ? limits.sweepQuietMs : 0,
       onDrained: this.onChange,
       onEnd: () => {
         this.listing = undefined;
@@ -149,28 +175,39 @@ export class OrphanSweep {
     this.listing.onMessage();
     result.count += 1;
     if (result.topics.length < limits.sweepOrphansMax) result.topics.push(topic);
+    const lockPath = topic.startsWith(`${base}/lock`) ? parseLockPath(payload) : undefined;
+    if (lockPath !== undefined && pathToTopic(base, 'lock', lockPath) === topic) {
+      if (this.isForLocks) this.addOrphan({ path: lockPath, kind: 'lock' });
+      return;
+    }
     const valuePath = topicToPath(base, topic, ['value']);
     // For a hashed topic, the path is only in the payload.
     const path = valuePath ?? topicToPath(base, topic) ?? parseStatePath(payload);
     if (path === undefined) return;
-    const isValueOnly = valuePath !== undefined;
     if (this.exists(path)) result.existing += 1;
-    else if (
-      isValueOnly ||
-      (parseStatePath(payload) === path && stateTopic(base, path) === topic)
-    ) {
-      result.orphans += 1;
-      if (this.orphans.length < limits.sweepOrphansMax) this.orphans.push({ path, isValueOnly });
-      this.onChange();
-    }
+    else if (valuePath !== undefined) this.addOrphan({ path, kind: 'value' });
+    else if (parseStatePath(payload) === path && stateTopic(base, path) === topic)
+      this.addOrphan({ path, kind: 'state' });
   }
 
   /** The next orphan. Clear its topics immediately, before the znode can be recreated. */
   takeOrphan(): Orphan | undefined {
     for (;;) {
       const orphan = this.orphans.pop();
-      if (orphan === undefined || !this.exists(orphan.path)) return orphan;
+      if (orphan === undefined || this.isOrphan(orphan)) return orphan;
     }
+  }
+
+  private addOrphan(orphan: Orphan): void {
+    if (!this.isOrphan(orphan)) return;
+    this.result.orphans += 1;
+    if (this.orphans.length < this.options.limits.sweepOrphansMax) this.orphans.push(orphan);
+    this.onChange();
+  }
+
+  private isOrphan(orphan: Orphan): boolean {
+    if (orphan.kind === 'lock') return !this.options.locks?.has(orphan.path);
+    return !this.exists(orphan.path);
   }
 
   /** Detects that another client, such as an MQTT browser, is still clearing retained topics. */
@@ -193,6 +230,14 @@ export class OrphanSweep {
     if (hasValues) yield* this.list(valueFilter(this.options.base));
   }
 
+  private *sweepLocks(): Plan {
+    const { base, deleted, locks } = this.options;
+    if (!this.mayBeTruncated(yield* this.list(lockFilter(base)))) return;
+    // Lock topics have no retained parents to descend through, so try the recently released locks.
+    const paths = new Set(deleted.all().flatMap((path) => locks?.affectedBy(path) ?? []));
+    for (const path of paths) this.orphans.push({ path, kind: 'lock' });
+  }
+
   private *sweepState(subtrees: readonly string[]): Plan {
     const { base, source, filter, deleted, log } = this.options;
     const znodes = source.count();
@@ -205,7 +250,7 @@ export class OrphanSweep {
     }
     if (this.truncatedTopic === undefined) return;
     // No filter can select a subset of a topic's children, so clear all recently deleted paths.
-    this.orphans = this.orphans.concat(deleted.all().map((path) => ({ path, isValueOnly: false })));
+    this.orphans = this.orphans.concat(deleted.all().map((path) => ({ path, kind: 'state' })));
     log.info(
       "MQTT bridge: the broker's listing of this topic may be incomplete. If deleted znodes " +
         'stay retained there, raise its queue limit (mosquitto: max_queued_messages)',

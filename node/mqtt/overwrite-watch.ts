@@ -34,9 +34,9 @@ export class OverwriteWatch {
   }
 
   /** Needs `BrokerLink.canSelectOthers`. */
-  subscribe(): void {
+  subscribe(hasLocks: boolean): void {
     const { base, outbox, publishesValues } = this.options;
-    const kinds = publishesValues ? ['state', 'value'] : ['state'];
+    const kinds = ['state', ...(publishesValues ? ['value'] : []), ...(hasLocks ? ['lock'] : [])];
     // Not `state/#`, because orphan-sweep.ts would replace that subscription and then end it.
     this.filters = kinds.flatMap((kind) => [`${base}/${kind}`, `${base}/${kind}/+/#`]);
     for (const filter of this.filters)

@@ -20,8 +20,16 @@ import {
 } from './envelope.ts';
 import { type ChainLink, type ChainPosition, endOf } from './event-chain.ts';
 import type { BridgeLimits } from './limits.ts';
+import type { Orphan } from './orphan-sweep.ts';
 import type { PathFilter } from './path-filter.ts';
-import { cursorTopic, eventTopic, type RetainedKind, stateTopic, valueTopic } from './topics.ts';
+import {
+  cursorTopic,
+  eventTopic,
+  pathToTopic,
+  type RetainedKind,
+  stateTopic,
+  valueTopic,
+} from './topics.ts';
 
 /** The walk yields to the event loop after this many consecutive znodes outside the filter. */
 const SKIPS_MAX = 256;
@@ -160,7 +168,12 @@ export class PublishItems {
     return this.clearValue(path);
   }
 
-  clearValue(path: string): PublishItem {
+  clearOrphan({ path, kind }: Orphan): PublishItem {
+    const { base } = this.options;
+    return kind === 'state' ? this.clear(path) : createClearing(pathToTopic(base, kind, path));
+  }
+
+  private clearValue(path: string): PublishItem {
     return createClearing(valueTopic(this.options.base, path));
   }
 
@@ -287,7 +300,7 @@ export class PublishItems {
   }
 }
 
-function createClearing(topic: string): PublishItem {
+export function createClearing(topic: string): PublishItem {
   return { topic, payload: '', isRetained: true, withoutData: () => '' };
 }
 

@@ -14,6 +14,7 @@ import type { BrokerLink } from './broker-link.ts';
 import type { DeletedPaths } from './deleted-paths.ts';
 import { type Cursor, decodeCursor, isTakeOver } from './envelope.ts';
 import { type ChainLink, endOf } from './event-chain.ts';
+import type { LockTopics, NewLockTopics } from './lock-topics.ts';
 import { OrphanSweep, type SweepScope } from './orphan-sweep.ts';
 import type { Outbox } from './outbox.ts';
 import { OverwriteWatch } from './overwrite-watch.ts';
@@ -35,6 +36,8 @@ export interface PublisherOptions extends PublishItemsOptions, StartOptions {
   readonly link: BrokerLink;
   /** Without it, the retained state is not checked. */
   readonly newCheckLink: NewCheckLink | undefined;
+  /** Undefined if lock topics are off. */
+  readonly newLockTopics: NewLockTopics | undefined;
   readonly clock: Clock;
   readonly outbox: Outbox;
   readonly deleted: DeletedPaths;
@@ -46,6 +49,7 @@ export interface PublisherOptions extends PublishItemsOptions, StartOptions {
 }
 
 export class Publisher {
+  readonly locks: LockTopics | undefined;
   private readonly options: PublisherOptions;
   private readonly items: PublishItems;
   private readonly window: Window<PublishItem>;
@@ -56,6 +60,9 @@ export class Publisher {
   private cancelCursorWait: (() => void) | undefined;
   private isScheduled = false;
   private wasWindowFull = false;
+  private prefersLocks = false;
+  /** Even if lock topics are off, because any earlier leader may have left some. */
+  private mustSweepLocks = false;
   private isStopped = false;
   /** False until the cursor is read or the wait for it times out. */
   private hasStartPosition = false;
@@ -94,7 +101,9 @@ export class Publisher {
     this.cursorTopic = cursorTopic(options.base);
     this.window = new Window((item) => this.onSettled(item));
     this.overwrites = new OverwriteWatch(options);
-    this.sweep = new OrphanSweep(options, () => this.schedule());
+    const onWork = (): void => this.schedule();
+    this.locks = options.newLockTopics?.({ ...options, onWork });
+    this.sweep = new OrphanSweep({ ...options, locks: this.locks }, onWork);
     const { newCheckLink } = options;
     if (newCheckLink === undefined) return;
     this.check = new RetainedCheck(
@@ -116,7 +125,7 @@ export class Publisher {
   }
 
   get isResyncing(): boolean {
-    return this.awaitedMarker !== undefined || this.sweep.isActive;
+    return this.awaitedMarker !== undefined || this.sweep.isSweepingZnodes;
   }
 
   /** Why changes may not reach subscribers although the link is up; empty if they do. */
@@ -129,7 +138,7 @@ export class Publisher {
 
   start(): void {
     const { link, clock, limits, lastCursor } = this.options;
-    if (link.canSelectOthers) this.overwrites.subscribe();
+    if (link.canSelectOthers) this.overwrites.subscribe(this.locks !== undefined);
     // Resubscribing fetches the retained cursor, which may be newer than the last one received.
     link.subscribe(this.cursorTopic, 1, () => {
       if (this.isStopped || this.hasStartPosition) return;
@@ -149,9 +158,10 @@ export class Publisher {
     if (this.isPublishing && this.hasStartPosition) this.resyncNow(reason);
   }
 
-  /** Another client has published on a state or value topic. */
+  /** Another client has published on a state, value or lock topic. */
   checkMessage(topic: string, payload: Uint8Array): void {
-    if (this.overwrites.differsFromTree(topic, payload)) this.onOverwritten();
+    const isLockWrong = this.locks?.isOverwrittenBy(topic, payload);
+    if (isLockWrong || this.overwrites.differsFromTree(topic, payload)) this.onOverwritten();
   }
 
   end(): void {
@@ -286,6 +296,7 @@ export class Publisher {
     this.check?.stop();
     this.sweep.end();
     this.items.end();
+    this.locks?.end();
   }
 
   /** Ends any pause and resyncs from the last acknowledged change, so no event is skipped. */
@@ -335,6 +346,7 @@ export class Publisher {
       this.mustClaim = true;
       this.items.streamAfter(zxid, chain);
       this.check?.restart(this.ownScope);
+      this.restartLocks();
       this.schedule();
     }
   }
@@ -361,7 +373,13 @@ export class Publisher {
     this.awaitedMarker = this.items.walkAndStreamAfter(start, this.ackedChain, reason, from);
     this.sweep.start(scope);
     this.check?.restart(scope);
+    this.restartLocks();
     this.schedule();
+  }
+
+  private restartLocks(): void {
+    this.locks?.restart();
+    this.mustSweepLocks = true;
   }
 
   private get ownScope(): SweepScope {
@@ -394,6 +412,10 @@ export class Publisher {
       const isListingDue =
         sweep.hasPendingListing && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
       const item = isListingDue && !this.mustClaim ? undefined : this.nextItem();
+      if (this.mustSweepLocks && !sweep.isActive && this.locks?.isComplete !== false) {
+        this.mustSweepLocks = false;
+        sweep.startForLocks();
+      }
       if (item !== undefined) this.send(item);
       else if (sweep.hasPendingListing && this.window.size === 0) {
         this.sentSinceListing = 0;
@@ -439,8 +461,7 @@ export class Publisher {
       return this.cursor(isResyncing);
     }
     const orphan = this.items.hasPending ? undefined : this.sweep.takeOrphan();
-    if (orphan?.isValueOnly) return this.items.clearValue(orphan.path);
-    if (orphan !== undefined) return this.items.clear(orphan.path);
+    if (orphan !== undefined) return this.items.clearOrphan(orphan);
     // `takeOrphan` ends the sweep if the remaining orphans' znodes have been recreated. Run again
     // to publish the cursor that marks the end of the resync.
     if (isResyncing && !this.isResyncing) this.schedule();
@@ -452,7 +473,10 @@ export class Publisher {
       this.resync('the broker could not keep up with the changes', this.ackedTo, this.ackedTo);
       return this.nextItem();
     }
-    const item = this.items.take();
+    // Alternate, so that neither the changes nor the locks starve.
+    this.prefersLocks = !this.prefersLocks;
+    const lock = this.prefersLocks ? this.locks?.take() : undefined;
+    const item = lock ?? this.items.take() ?? this.locks?.take();
     if (item !== undefined) return item;
     if (this.items.isWalking) this.schedule();
     const isIdle = this.window.size === 0 && this.cancelCursorInterval === undefined;

@@ -18,6 +18,8 @@ export interface ListingOptions {
   readonly outbox: Pick<Outbox, 'subscribe' | 'unsubscribe'>;
   readonly timers: Timers;
   readonly filters: readonly string[];
+  /** A refused subscription is not reported. */
+  readonly isOptional?: boolean;
   /** A topic that this connection does not subscribe to. */
   readonly unusedTopic: string;
   /** Some brokers send retained messages late, so the listing ends after this much idle time. */
@@ -41,12 +43,13 @@ export class RetainedListing {
   }
 
   start(): void {
-    const { outbox, timers, filters } = this.options;
+    const { outbox, timers, filters, isOptional = false } = this.options;
     // Delay the probe. Otherwise its ack could arrive just before the broker rejects the
     // subscription, and the listing would look complete.
     this.cancel = timers.after(PROBE_MS, () => this.probe(PROBE_MS));
     for (const filter of filters) {
-      outbox.subscribe(filter, 0, () => filter === filters.at(-1) && this.probe(PROBE_MS));
+      const onDone = () => filter === filters.at(-1) && this.probe(PROBE_MS);
+      outbox.subscribe(filter, 0, onDone, { isOptional });
     }
   }
 

@@ -14,7 +14,7 @@ export const TOPIC_BYTES_MAX = 65_535;
 export const TOPIC_LEVELS_MAX = 100;
 
 export type RetainedKind = 'state' | 'value';
-export type TopicKind = RetainedKind | 'event';
+export type TopicKind = RetainedKind | 'event' | 'lock';
 
 const HASH_LEVEL = '@sha256';
 const NEEDS_ESCAPE = new RegExp(`[%${INVALID_TOPIC_CHARS}]`, 'u');
@@ -81,6 +81,11 @@ export function stateFilter(base: string): string {
 /** Matches the value of every znode, the root included. */
 export function valueFilter(base: string): string {
   return `${base}/value/#`;
+}
+
+/** Matches the report of every lock. */
+export function lockFilter(base: string): string {
+  return `${base}/lock/#`;
 }
 
 export function pathToTopic(base: string, kind: TopicKind | 'set', path: string): string {

@@ -70,6 +70,7 @@ export function wireBridge(
     start: async () => {
       await addMqttRequests(bridge, runtime(), log);
       await addCatchUp(bridge, runtime(), log);
+      await addLockTopics(bridge, runtime());
       bridge.restart(runtime().replica.tree.lastZxid);
       bridge.start();
     },
@@ -100,6 +101,12 @@ async function addCatchUp(bridge: MqttBridge, runtime: PeerRuntime, log: Log): P
       timers: systemClock,
       log,
     });
+}
+
+async function addLockTopics(bridge: MqttBridge, runtime: PeerRuntime): Promise<void> {
+  if (!runtime.config.mqtt?.publishesLocks) return;
+  const { LockTopics } = await import('../mqtt/lock-topics.ts');
+  bridge.newLockTopics = (options) => new LockTopics(options, () => runtime.replica.tree);
 }
 
 async function stopBridge(bridge: MqttBridge, exitCode: number): Promise<void> {

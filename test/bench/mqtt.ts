@@ -28,6 +28,7 @@ import { DEFAULTS } from './zookeeper-kinds.ts';
 const HELP = `usage: npm run suite -- bench-mqtt [options]
   --rounds N      (default 9)
   --seconds N     per measurement; a round has eight (default 2)
+  --locks         turn lock topics on, to see what they cost other writes
   --cpu-prof DIR  write a CPU profile of each server with a bridge, which slows them down
 Needs Mosquitto. PICKET_MOSQUITTO=conda selects the one from conda-forge.`;
 
@@ -45,6 +46,7 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '9' },
     seconds: { type: 'string', default: '2' },
+    locks: { type: 'boolean', default: false },
     'cpu-prof': { type: 'string' },
     help: { type: 'boolean', default: false },
   },
@@ -146,7 +148,11 @@ async function main(): Promise<void> {
   const { arrivedAtMs } = subscriber;
   const profileDir = values['cpu-prof'];
   const flags = profileDir === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileDir}`];
-  const bridged = await startServers([`picket.mqtt.url=${broker.url}`], flags);
+  const keys = [
+    `picket.mqtt.url=${broker.url}`,
+    ...(values.locks ? ['picket.mqtt.locks=true'] : []),
+  ];
+  const bridged = await startServers(keys, flags);
   const plain = await startServers([]);
   const { writer } = bridged;
   const drain = () =>

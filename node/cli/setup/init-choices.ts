@@ -46,6 +46,7 @@ export async function readChoices(board: LocalBoard, options: ChoiceOptions): Pr
     ...(mqtt !== undefined && {
       'picket.mqtt.url': mqtt,
       'picket.mqtt.catchUp': settings.text('picket.mqtt.catchUp') ?? 'true',
+      'picket.mqtt.locks': settings.text('picket.mqtt.locks') ?? 'true',
     }),
     ...(mqttUsername !== undefined && { 'picket.mqtt.username': mqttUsername }),
     ...(webUi !== undefined && { 'picket.page': webUi }),

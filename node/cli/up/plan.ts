@@ -197,6 +197,7 @@ export function generateZooCfg(plan: UpPlan, server: ServerPlan, superDigest: st
 export function mqttFeatureLines(options: UpOptions): string[] {
   const values = Object.entries({
     catchUp: true,
+    locks: true,
     values: options.mqttValues,
     writable: options.mqttWritable,
     homeAssistant: options.mqttHomeAssistant,

@@ -60,7 +60,7 @@ const TRAITS = {
       ssl.(quorum.)?(clientAuth|hostnameVerification)
       picket.(journal|tree|watches|heartbeat|leader|clients|flash|fault).[a-zA-Z.]+
       picket.(cluster.tls|page|trial|host.port|isos.port)
-      picket.mqtt.(values|homeAssistant|catchUp|fastFailover)`),
+      picket.mqtt.(values|locks|homeAssistant|catchUp|fastFailover)`),
   ],
 
   /** A warning about it names a risk. About any other key, it means that the value is not used. */

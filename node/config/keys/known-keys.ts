@@ -50,7 +50,7 @@ const SUPPORTED = `
   picket.mqtt.writable picket.mqtt.loginFile picket.mqtt.writesPerMinute
   picket.mqtt.url picket.mqtt.topic picket.mqtt.username picket.mqtt.passwordFile
   picket.mqtt.include picket.mqtt.exclude picket.mqtt.values picket.mqtt.replayBytesMax
-  picket.mqtt.publish picket.mqtt.catchUp picket.mqtt.fastFailover
+  picket.mqtt.publish picket.mqtt.catchUp picket.mqtt.fastFailover picket.mqtt.locks
   picket.journal.segmentBytes picket.journal.packing picket.journal.flushIntervalMs
   picket.tree.bytesMax picket.watches.bytesMax
   picket.heartbeat.intervalMs picket.heartbeat.limitMs picket.leader.stallLimitMs

@@ -20,6 +20,8 @@ export const IDENTIFIER_BYTES_MAX = 1024;
 export const IDENTIFIER_CHARS_MAX = 200;
 
 const NAMES_PER_STEP = 64;
+/** A name from ZooKeeper can have more characters than a call can have arguments. */
+const ARGUMENTS_MAX = 4096;
 const PERMITS_DIGITS_MAX = 9;
 
 type Role = ContenderName['role'];
@@ -32,6 +34,8 @@ export interface LockReaderOptions {
   readonly tree: DataTree;
   /** Whether the caller may see the children and the data of a lock's znode. */
   readonly canRead: (node: Znode) => boolean;
+  /** A contender whose path fails this test keeps its place, but is not listed or counted. */
+  readonly isShown?: ((path: string) => boolean) | undefined;
   /** Contenders listed for each lock. */
   readonly contendersMax: number;
   /** The work of reading one name, in the caller's units. */
@@ -46,6 +50,7 @@ export interface LockState {
   readonly permits?: number;
   /** Holders and waiters, including those that `contenders` omits. */
   readonly count: number;
+  readonly holderCount: number;
   /** Holders, then waiters in order. */
   readonly contenders: readonly ContenderState[];
 }
@@ -71,12 +76,11 @@ export class LockReader {
   /** The lock at `path`, or the semaphore that `path` is a part of. Null without contenders. */
   *read(path: string): Scan<LockState | null> {
     if (this.getIfReadable(path) === undefined) return null;
-    const isCuratorPart = [CURATOR_LEASES, CURATOR_MUTEX].includes(nameOf(path));
     const isKazooPart = path.endsWith(KAZOO_MUTEX_SUFFIX);
     const kazooPath = isKazooPart ? path.slice(0, -KAZOO_MUTEX_SUFFIX.length) : path;
     return (
       (yield* this.readKazooSemaphore(kazooPath)) ??
-      (isCuratorPart ? yield* this.readCuratorSemaphore(parentOf(path)) : null) ??
+      (isCuratorPart(path) ? yield* this.readCuratorSemaphore(parentOf(path)) : null) ??
       (yield* this.readQueuedLock(path)) ??
       (yield* this.readCuratorSemaphore(path))
     );
@@ -98,8 +102,10 @@ export class LockReader {
       if (!isReadWrite) return contender;
       return { ...contender, mode: entry.role === 'read' ? 'read' : 'write' };
     });
+    const holds = (it: number): boolean => it < queue.firstExclusive || it === first.sequence;
+    const holderCount = queue.sequences.filter(holds).length;
     const layout = queue.layouts.size > 1 ? 'mixed' : first.isKazoo ? 'kazoo' : 'curator';
-    return { path, kind, layout, count: queue.count, contenders };
+    return this.shown({ path, kind, layout, count: queue.count, holderCount, contenders });
   }
 
   /**
@@ -108,11 +114,11 @@ export class LockReader {
    */
   private *readCuratorSemaphore(path: string): Scan<LockState | null> {
     const leases = yield* this.readQueue(childPath(path, CURATOR_LEASES), ['lease']);
-    if (leases.count === 0) return null;
+    if (leases.last === null) return null;
     const mutex = yield* this.readQueue(childPath(path, CURATOR_MUTEX), LOCK_ROLES);
     const waiters = this.resolve(mutex);
     const head = waiters[0]?.node;
-    const [newest] = this.resolve(leases, leases.last === null ? [] : [leases.last]);
+    const [newest] = this.resolve(leases, [leases.last]);
     const isWaiting =
       head !== undefined &&
       newest !== undefined &&
@@ -122,8 +128,10 @@ export class LockReader {
       ...this.resolve(leases).map((it) => describe(it, !isWaiting || it.name !== newest.name)),
       ...waiters.slice(isWaiting ? 1 : 0).map((it) => describe(it, false)),
     ].slice(0, this.options.contendersMax);
-    const count = leases.count + mutex.count - (isWaiting ? 1 : 0);
-    return { path, kind: 'semaphore', layout: 'curator', count, contenders };
+    const count = leases.count + mutex.count - (isWaiting && this.isShown(head) ? 1 : 0);
+    const holderCount = leases.count - (isWaiting && this.isShown(newest.node) ? 1 : 0);
+    const layout = 'curator';
+    return this.shown({ path, kind: 'semaphore', layout, count, holderCount, contenders });
   }
 
   /** In kazoo, every lease znode is a holder, and the contenders for the mutex are the waiters. */
@@ -140,12 +148,24 @@ export class LockReader {
       ...this.resolve(mutex).map((it) => describe(it, false)),
     ].slice(0, this.options.contendersMax);
     if (contenders.length === 0) return null;
-    const count = leases.count + mutex.count;
-    return { path, kind: 'semaphore', layout: 'kazoo', permits: Number(text), count, contenders };
+    const counts = { count: leases.count + mutex.count, holderCount: leases.count };
+    const permits = Number(text);
+    return this.shown({ path, kind: 'semaphore', layout: 'kazoo', permits, ...counts, contenders });
+  }
+
+  private shown(lock: LockState): LockState {
+    const contenders = lock.contenders.filter(({ node }) => this.isShown(node));
+    // The counts are as old as the start of the read, and holders may have left since.
+    const holderCount = Math.max(lock.holderCount, contenders.filter((it) => it.isHolder).length);
+    return { ...lock, holderCount, contenders };
+  }
+
+  private isShown(node: Znode): boolean {
+    return this.options.isShown?.(node.path) ?? true;
   }
 
   private *readQueue(path: string, roles: readonly Role[]): Scan<Queue> {
-    const queue = new Queue(path, roles, this.options.contendersMax);
+    const queue = new Queue(path, roles, this.options);
     const parent = this.getIfReadable(path);
     if (parent === undefined || parent.numChildren === 0) return queue;
     if (parent.numChildren <= NAMES_PER_STEP) {
@@ -182,6 +202,32 @@ export class LockReader {
   }
 }
 
+/** The paths for which `LockReader.read` may give another result once this znode has changed. */
+export function locksAffectedBy(tree: DataTree, path: string): readonly string[] {
+  const role = parseContenderName(nameOf(path))?.role;
+  const asSemaphore = kazooParts(tree, path);
+  if (role === undefined) return asSemaphore;
+  const parent = parentOf(path);
+  // Many applications name znodes by UUID, so such a name alone does not make a lock.
+  const queues = role === 'kazooLease' ? [] : [parent];
+  if (role !== 'kazooLease' && isCuratorPart(parent)) {
+    const root = parentOf(parent);
+    queues.push(root, childPath(root, CURATOR_LEASES), childPath(root, CURATOR_MUTEX));
+  }
+  return [...asSemaphore, ...queues, ...kazooParts(tree, parent)];
+}
+
+function isCuratorPart(path: string): boolean {
+  return [CURATOR_LEASES, CURATOR_MUTEX].includes(nameOf(path));
+}
+
+/** Both znodes of a kazoo semaphore, if `path` may be one of them. */
+function kazooParts(tree: DataTree, path: string): readonly string[] {
+  if (path.endsWith(KAZOO_MUTEX_SUFFIX)) return [path.slice(0, -KAZOO_MUTEX_SUFFIX.length), path];
+  const mutexPath = `${path}${KAZOO_MUTEX_SUFFIX}`;
+  return tree.get(mutexPath) === undefined ? [] : [path, mutexPath];
+}
+
 /**
  * Collects the contenders with the lowest sequence numbers. It sorts them, because children that
  * were loaded from a snapshot may be listed in any order.
@@ -190,21 +236,33 @@ class Queue implements NameSink {
   readonly path: string;
   readonly first: ContenderName[] = [];
   last: ContenderName | null = null;
-  count = 0;
+  /** The sequence numbers of the contenders that are shown. */
+  readonly sequences: number[] = [];
+  /** The lowest sequence number that is not a reader's. */
+  firstExclusive = Number.POSITIVE_INFINITY;
   readonly roles = new Set<Role>();
   /** The distinct values of `isKazoo`. Two values mean a mix of Curator and kazoo clients. */
   readonly layouts = new Set<boolean>();
   private readonly wanted: readonly Role[];
-  private readonly firstMax: number;
+  private readonly options: LockReaderOptions;
 
-  constructor(path: string, wanted: readonly Role[], firstMax: number) {
+  constructor(path: string, wanted: readonly Role[], options: LockReaderOptions) {
     this.path = path;
     this.wanted = wanted;
-    this.firstMax = firstMax;
+    this.options = options;
+  }
+
+  get count(): number {
+    return this.sequences.length;
   }
 
   latin1(bytes: Uint8Array, start: number, length: number): void {
-    this.string(Reflect.apply(String.fromCharCode, null, bytes.subarray(start, start + length)));
+    let name = '';
+    for (let at = start, end = start + length; at < end; at += ARGUMENTS_MAX) {
+      const part = bytes.subarray(at, Math.min(end, at + ARGUMENTS_MAX));
+      name += Reflect.apply(String.fromCharCode, null, part);
+    }
+    this.string(name);
   }
 
   string(name: string): void {
@@ -212,12 +270,14 @@ class Queue implements NameSink {
     if (contender === null || !this.wanted.includes(contender.role)) return;
     const { first } = this;
     const { sequence } = contender;
-    this.count += 1;
+    const { isShown, contendersMax } = this.options;
+    if (isShown?.(childPath(this.path, name)) ?? true) this.sequences.push(sequence);
+    if (contender.role !== 'read') this.firstExclusive = Math.min(this.firstExclusive, sequence);
     this.roles.add(contender.role);
     this.layouts.add(contender.isKazoo);
     if (sequence >= (this.last?.sequence ?? 0)) this.last = contender;
     first.splice(first.findLastIndex((it) => it.sequence <= sequence) + 1, 0, contender);
-    if (first.length > this.firstMax) first.pop();
+    if (first.length > contendersMax) first.pop();
   }
 }
 

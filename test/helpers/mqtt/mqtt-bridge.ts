@@ -148,12 +148,13 @@ export async function awaitStatus(server: string, pattern: RegExp): Promise<void
   }).catch((error) => assert.fail(`${error}: ${text}`));
 }
 
-/** Waits until the retained message of `topic` matches, and resolves to it. */
-export function awaitRetained(url: string, topic: string, pattern: RegExp): Promise<string> {
-  return until(`${pattern} at ${topic}`, WAIT_MS, async () => {
+/** Waits until the retained message of `topic` matches, and resolves to it. None is empty. */
+export async function awaitRetained(url: string, topic: string, pattern: RegExp): Promise<string> {
+  const { payload } = await until(`${pattern} at ${topic}`, WAIT_MS, async () => {
     const payload = (await readRetained(url, topic)).get(topic) ?? '';
-    return pattern.test(payload) && payload;
+    return pattern.test(payload) && { payload };
   });
+  return payload;
 }
 
 export async function awaitPublished(bridge: MqttBridge, zxid: number): Promise<void> {

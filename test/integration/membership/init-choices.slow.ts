@@ -52,7 +52,7 @@ test('joining boards inherit the choices and secrets, and leave deletes them', a
   assert.equal(b.read('mqtt-ca.pem').replace(/\s/g, ''), ca.replace(/\s/g, ''));
   for (const name of ['jaas.conf', 'mqtt-password'])
     assert.equal(fs.statSync(b.path(name)).mode & 0o27, 0);
-  for (const line of ['picket.mqtt.catchUp=true', 'picket.page=read'])
+  for (const line of ['picket.mqtt.catchUp=true', 'picket.mqtt.locks=true', 'picket.page=read'])
     assert.ok(b.read().includes(`\n${line}\n`), line);
   assert.ok(!b.read().includes(a.dir));
 

@@ -386,6 +386,7 @@ describe("Picket's own keys", () => {
 
   for (const [name, field] of [
     ['catchUp', 'servesCatchUp'],
+    ['locks', 'publishesLocks'],
     ['fastFailover', 'hasFastFailover'],
   ] as const) {
     it(`leave ${name} off by default, and enable nothing else with it`, () => {

@@ -91,7 +91,8 @@ def catch_up_topic_of(rights: str) -> str:
 
 
 def _rights_of_writer(topic: str) -> list[str]:
-    readable = ('state/#', 'value/#', 'event/#', 'cursor', 'peer/#', 'ensemble', 'response/#')
+    readable = ('state/#', 'value/#', 'lock/#', 'event/#', 'cursor', 'peer/#', 'ensemble',
+                'response/#')
     return [*(f'topic read {topic}/{it}' for it in readable),
             f'topic write {topic}/set/#', f'topic write {topic}/request/+']
 

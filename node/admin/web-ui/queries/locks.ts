@@ -67,7 +67,9 @@ export class LockQuery {
   /** The lock at `path`, or the semaphore that `path` is a part of. Null without contenders. */
   *read(path: string): Scan<Lock | null> {
     const lock = yield* this.reader.read(path);
-    return lock && { ...lock, contenders: lock.contenders.map((it) => this.describe(it)) };
+    if (lock === null) return null;
+    const { holderCount: _, contenders, ...fields } = lock;
+    return { ...fields, contenders: contenders.map((it) => this.describe(it)) };
   }
 
   private describe({ node, ...state }: ContenderState): Contender {
