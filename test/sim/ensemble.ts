@@ -73,7 +73,7 @@ export class SimEnsemble {
     this.network.resetsHandshakes = plan.voters === undefined;
     const catchUpPrng = plan.subscribers > 0 ? this.prng(STREAM.catchUp) : null;
     this.broker = plan.publishes
-      ? new SimBroker(this.time, this.prng(STREAM.broker), this.log, plan.broker, catchUpPrng)
+      ? new SimBroker(this.time, this.prng(STREAM.broker), this.log, plan, catchUpPrng)
       : null;
     const clocks = this.prng(STREAM.clocks);
     const count = plan.participants + plan.observers;

@@ -24,6 +24,7 @@ import {
   generateDataLossPlan,
   generateLeaderPlan,
   generateMembershipPlan,
+  generateMqttPlan,
   generateRelapsePlan,
   type Plan,
 } from './plan.ts';
@@ -65,6 +66,7 @@ const HELP = `usage: npm run soak -- [options]
   --slow          slow links or cards, on which the ensemble must keep its leader
   --syncs         a deposed leader does not know it, and its clients call sync
   --cards         all default faults, and voters get empty SD cards
+  --mqtt          every plan has a broker, subscribers and lock topics
   --seed S        run only this seed
   --plan FILE     run only this plan
   --trace         with --seed or --plan: print every event`;
@@ -99,6 +101,7 @@ const { values } = parseArgs({
     reconfig: { type: 'boolean', default: false },
     'self-care': { type: 'boolean', default: false },
     standbys: { type: 'boolean', default: false },
+    mqtt: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -136,6 +139,7 @@ const CAMPAIGNS = [
   ['reconfig', generateReconfigPlan],
   ['self-care', generateSelfCarePlan],
   ['standbys', generateStandbyPlan],
+  ['mqtt', generateMqttPlan],
   ['identity', generateIdentityPlan],
 ] as const;
 const [campaign, generateCampaignPlan] = CAMPAIGNS.find(([name]) => values[name]) ?? [

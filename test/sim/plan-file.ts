@@ -24,9 +24,9 @@ export function parsePlan(text: string): Plan {
   const faults = file.get('faults');
   if (!Array.isArray(faults)) throw new Error('the plan has no list of faults');
   for (const fault of faults) checkFault(fault);
-  // Fields that an older file lacks default to the values for its seed. Subscribers would change
-  // its schedule.
-  const plan: Plan = { ...generatePlan(seed), subscribers: 0 };
+  // Fields that an older file lacks default to the values for its seed. Subscribers and locks
+  // would change its schedule.
+  const plan: Plan = { ...generatePlan(seed), subscribers: 0, hasLocks: false };
   for (const [name, value] of Object.entries(plan)) {
     const fileValue = file.get(name) ?? value;
     if (typeof fileValue !== typeof value)

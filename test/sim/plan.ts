@@ -173,6 +173,8 @@ export interface Plan extends SelfCareSetup {
    * `floating`: it fails over to an empty broker.
    */
   readonly broker: (typeof BROKERS)[number] | 'floating';
+  /** If it publishes: clients make locks, and the bridge reports them. */
+  readonly hasLocks: boolean;
   /** How many `picket-zk/mqtt` subscribers the broker has. */
   readonly subscribers: number;
   /** A server that halted for a board fault applies the rejoin backoff at its next start. */
@@ -278,6 +280,7 @@ export function generatePlan(seed: number, durationMs = 30_000): Plan {
     vanishes: prng.oneIn(3),
     publishes: !isLarge && prng.oneIn(4),
     broker: brokerOf(seed),
+    hasLocks: true,
     subscribers: 3,
     snapshotLogBytesMin: prng.pick([131_072, 262_144, 1_048_576]),
     historyEntriesMax: prng.pick([10, 100, 1000]),
@@ -317,6 +320,7 @@ export function generateLeaderPlan(seed: number, durationMs = 40_000): Plan {
     vanishes: false,
     publishes: prng.oneIn(4),
     broker: brokerOf(seed),
+    hasLocks: true,
     subscribers: 3,
     snapshotLogBytesMin: 524_288,
     historyEntriesMax: 500,
@@ -324,6 +328,12 @@ export function generateLeaderPlan(seed: number, durationMs = 40_000): Plan {
     hasHosts: false,
     faults,
   };
+}
+
+/** Every plan publishes, under all default faults or those of `generateLeaderPlan`. */
+export function generateMqttPlan(seed: number, durationMs: number): Plan {
+  const plan = (seed % 4 === 0 ? generateLeaderPlan : generatePlan)(seed, durationMs);
+  return { ...plan, publishes: true, dataBytesMax: 8, workload: 'wide' };
 }
 
 /** The only faults are recurring heat and low voltage. */

@@ -8,6 +8,7 @@ import { CreateMode, type Request } from '../../node/core/request/requests.ts';
 import { SYNC_PROBE_PATH } from '../../node/core/request/sync-probe.ts';
 import { RandomRequests } from '../../node/lab/clients/random-requests.ts';
 import type { RecordingClient } from '../../node/lab/clients/recording-client.ts';
+import { lockRequests } from './lock-requests.ts';
 import type { Plan } from './plan.ts';
 import { RACE_PATHS, RaceRequests } from './regions.ts';
 import { SimClient } from './world/sim-client.ts';
@@ -29,11 +30,12 @@ const PROBE: Request = { type: OpCode.sync, path: SYNC_PROBE_PATH };
 const SYNCED_READ: readonly Request[] = [PROBE, { type: OpCode.getData, path: '/', watch: false }];
 
 export type WorkloadOptions = Pick<Plan, 'workload' | 'thinkMaxMs' | 'window' | 'dataBytesMax'> &
-  Partial<Pick<Plan, 'publishes'>>;
+  Partial<Pick<Plan, 'publishes' | 'hasLocks'>>;
 
 export class Workload extends RandomRequests {
   private readonly kind: Plan['workload'];
   private readonly publishes: boolean;
+  private readonly hasLocks: boolean;
   private readonly raceRequests = new RaceRequests(() => this.data());
   private readonly clients = new Map<Prng, SimClient>();
   private registerRequests = 0;
@@ -42,9 +44,11 @@ export class Workload extends RandomRequests {
   /** Identifies the first client. In the `syncs` workload only it writes. */
   private writerPrng: Prng | null = null;
 
-  constructor({ workload, thinkMaxMs, window, dataBytesMax, publishes = false }: WorkloadOptions) {
+  constructor(options: WorkloadOptions) {
+    const { workload, thinkMaxMs, window, dataBytesMax, publishes = false } = options;
     super({ thinkMaxMs, dataBytesMax, window: workload === 'registers' ? 1 : window });
     this.publishes = publishes;
+    this.hasLocks = publishes && options.hasLocks === true;
     this.kind = workload;
   }
 
@@ -78,6 +82,7 @@ export class Workload extends RandomRequests {
       const ops = Array.from({ length: LARGE_MULTI }, () => this.setData(path, -1));
       return [this.create(path, CreateMode.persistent), { type: OpCode.multi, ops }];
     }
+    if (this.hasLocks && prng.oneIn(4)) return lockRequests(prng);
     if (this.kind === 'wide' && !prng.oneIn(3)) return this.raceRequests.next(prng);
     return super.requests(prng).map((request) => (request.type === OpCode.sync ? PROBE : request));
   }

@@ -1,6 +1,6 @@
 /** Bugs in the MQTT bridge: see node/mqtt. */
 import type { Bug } from './bug.ts';
-import { lossyBrokerPlan, publishingPlan, reconfiguredBridgePlan } from './narrow.ts';
+import { lockPlan, lossyBrokerPlan, publishingPlan, reconfiguredBridgePlan } from './narrow.ts';
 
 export const BRIDGE_BUGS: readonly Bug[] = [
   {
@@ -175,6 +175,51 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     to: 'if (true)',
     narrow: lossyBrokerPlan,
     seedsMax: 15,
+  },
+  {
+    name: 'locks-not-searched',
+    description: 'a new leader reports only the locks that change under it',
+    file: 'mqtt/publisher',
+    from: 'this.locks?.restart();',
+    to: '',
+    narrow: lockPlan('reliable'),
+    seedsMax: 5,
+  },
+  {
+    name: 'released-lock-stays-retained',
+    description: 'a lock that was released during a broker outage or a failover keeps its topic',
+    file: 'mqtt/publisher',
+    from: 'this.mustSweepLocks = true;',
+    to: '',
+    narrow: lockPlan('lossy'),
+    seedsMax: 30,
+  },
+  {
+    name: 'locks-stay-when-switched-off',
+    description: 'a leader without lock topics leaves those of its predecessor',
+    file: 'mqtt/publisher',
+    from: 'this.locks?.isComplete !== false',
+    to: 'this.locks?.isComplete',
+    narrow: lockPlan('reconfigured'),
+    seedsMax: 30,
+  },
+  {
+    name: 'lock-ignores-acl-changes',
+    description: "a holder's id stays retained after its ACL has been closed",
+    file: 'mqtt/bridge',
+    from: 'this.publisher?.locks?.onChange(change.path);',
+    to: "if (change.kind !== 'acl') this.publisher?.locks?.onChange(change.path);",
+    narrow: (plan) => ({ ...lockPlan('reliable')(plan), faults: [] }),
+    seedsMax: 30,
+  },
+  {
+    name: 'private-holder-named',
+    description: "a lock's report ignores the holder's ACL",
+    file: 'mqtt/lock-topics',
+    from: 'appliesAcls && isPrivate(node)',
+    to: 'false',
+    narrow: lockPlan('reliable'),
+    seedsMax: 5,
   },
   {
     name: 'hung-leader-overwrites-state',

@@ -61,7 +61,22 @@ export function reconnectPlan(plan: Plan): Plan {
 }
 
 export function publishingPlan(plan: Plan): Plan {
-  return { ...failoverPlan(plan), publishes: true, broker: 'reliable', subscribers: 0 };
+  return {
+    ...failoverPlan(plan),
+    publishes: true,
+    broker: 'reliable',
+    subscribers: 0,
+    hasLocks: false,
+  };
+}
+
+/** The workload ends during a failover, so that later changes do not repair a wrong lock topic. */
+export function lockPlan(broker: Plan['broker']): (plan: Plan) => Plan {
+  return (plan) => {
+    const base = publishingPlan(plan);
+    const durationMs = (base.faults.at(3)?.atMs ?? SHORT_MS) + 20;
+    return { ...base, faults: base.faults.slice(0, 4), durationMs, broker, hasLocks: true };
+  };
 }
 
 export function lossyBrokerPlan(plan: Plan): Plan {

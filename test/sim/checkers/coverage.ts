@@ -120,6 +120,7 @@ export const COVERAGE_EVENTS = [
   'xid reused under another leader',
   'MQTT cursor resumed',
   'multi published by two leaders',
+  'MQTT lock reported',
   'MQTT gap noticed',
   'MQTT lost tail noticed',
   'MQTT resync without a gap',
@@ -256,6 +257,7 @@ export class Coverage implements Checker {
     this.countRaces(history.operations);
     this.count('multi published by two leaders', this.published.interrupted);
     const { gaps = 0, lostTails = 0, harmlessResyncs = 0 } = this.published.gaps?.counts ?? {};
+    this.count('MQTT lock reported', this.published.lockReports);
     this.count('MQTT gap noticed', gaps);
     this.count('MQTT lost tail noticed', lostTails);
     this.count('MQTT resync without a gap', harmlessResyncs);

@@ -3,7 +3,7 @@
  * a transaction only after all earlier ones are completely published. Only an announced resync may
  * skip events, or the evicted events that precede it. In the end the broker's retained state and
  * values match the selected part of the tree. mqtt-gaps.ts checks what subscribers can tell from
- * the events.
+ * the events, and mqtt-locks.ts the lock topics.
  *
  * Data is published only if its znode is world-readable, both at the commit and in the sender's
  * tree. In the end the broker retains the data of exactly those znodes.
@@ -17,6 +17,7 @@ import type { SimBroker } from '../world/sim-broker.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import { GapChecker } from './mqtt-gaps.ts';
 import { isPublic, MqttHistory } from './mqtt-history.ts';
+import { checkLockTopics, findLockLeak, LOCK } from './mqtt-locks.ts';
 import type { Results } from './results.ts';
 
 const RULE = 'published';
@@ -53,8 +54,10 @@ export class MqttChecker implements Checker {
   /** How often a new leader resumed in the middle of a transaction. */
   interrupted = 0;
   resyncs = 0;
+  lockReports = 0;
   readonly gaps: GapChecker | undefined;
   private privateValue: string | undefined;
+  private lockLeak: Violation | undefined;
   private readonly scene: Pick<CheckerContext, 'ensemble' | 'plan'>;
   private readonly results: Pick<Results, 'changes' | 'committed'>;
   private readonly events: Message[] = [];
@@ -81,6 +84,10 @@ export class MqttChecker implements Checker {
     broker.onSent = (topic, payload, senderSid) => {
       gaps.onSent(topic, payload, senderSid);
       const tree = scene.ensemble.boards.find(({ sid }) => sid === senderSid)?.peer?.replica.tree;
+      if (topic.startsWith(LOCK) && tree !== undefined) {
+        this.lockReports += 1;
+        this.lockLeak ??= findLockLeak(payload, tree, broker.settingsOf(senderSid));
+      }
       if (topic.startsWith(VALUE)) {
         const acl = tree?.get(topic.slice(VALUE.length) || '/')?.acl;
         if (payload !== '' && !isPublic(acl)) this.privateValue ??= topic;
@@ -146,6 +153,7 @@ export class MqttChecker implements Checker {
   }
 
   private checkDataMessages(): void {
+    if (this.lockLeak !== undefined) throw this.lockLeak;
     if (this.privateValue !== undefined) {
       throw new Violation(RULE, `${this.privateValue} is published although the znode is private`);
     }
@@ -174,7 +182,9 @@ export class MqttChecker implements Checker {
     const { leader } = this.scene.ensemble;
     const tree = leader?.peer?.replica.tree;
     if (tree === undefined) return;
-    const { selection, publishesValues } = broker.settingsOf(leader?.sid ?? 0);
+    const settings = broker.settingsOf(leader?.sid ?? 0);
+    checkLockTopics(retained, tree, settings);
+    const { selection, publishesValues } = settings;
     const filter = new PathFilter(selection);
     const topics = new Set(
       [...retained.keys()].filter((topic) => topic.startsWith(STATE) || topic.startsWith(VALUE)),

@@ -11,6 +11,7 @@ import type { BrokerLink, LinkEvents, Payload } from '../../../node/mqtt/broker-
 import { CatchUpService } from '../../../node/mqtt/catch-up/catch-up-service.ts';
 import type { PublishedHistory } from '../../../node/mqtt/catch-up/pages.ts';
 import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
+import { LockTopics } from '../../../node/mqtt/lock-topics.ts';
 import { ChangeNumbering, treeSource } from '../../../node/mqtt/peer-bridge.ts';
 import type { PeerHooks } from '../../../node/runtime/peer-options.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
@@ -42,12 +43,12 @@ const FAILOVER_MAX_MS = 500;
 export type BridgeSettings = Pick<
   MqttBridgeOptions,
   'selection' | 'publishesValues' | 'replayBytesMax'
->;
+> & { readonly publishesLocks: boolean };
 
 const SELECTIONS = [
   {},
-  { exclude: ['/a', '/g0/c'] },
-  { include: ['/b', '/m', '/q', '/g1/c', QUIET_PATH] },
+  { exclude: ['/a', '/g0/c', '/vote', '/pump/lock-0000000000', '/pool/locks'] },
+  { include: ['/b', '/m', '/q', '/g1/c', QUIET_PATH, '/pump', '/seats', '/pool/locks'] },
 ];
 
 /** Receives a message, with the sid of the server that published it. */
@@ -78,6 +79,7 @@ export class SimBroker {
   /** No connection succeeds before this time. */
   downUntilMs = 0;
   private readonly kind: Plan['broker'];
+  private readonly hasLocks: boolean;
   private readonly settings = new Map<number, BridgeSettings>();
   private readonly commonSettings: BridgeSettings;
   /** The retained messages that a restart with persistence finds on disk. */
@@ -96,17 +98,20 @@ export class SimBroker {
     time: VirtualTime,
     prng: Prng,
     log: SimLog,
-    kind: Plan['broker'],
+    { broker: kind, hasLocks }: Plan,
     catchUpPrng: Prng | null,
   ) {
     this.kind = kind;
+    this.hasLocks = hasLocks;
     this.time = time;
     this.prng = prng;
     this.catchUpPrng = catchUpPrng;
     this.log = log;
     this.hasLostTrack = kind === 'reconfigured';
     this.commonSettings =
-      kind === 'lossy' || kind === 'floating' ? this.pickSettings() : { publishesValues: false };
+      kind === 'lossy' || kind === 'floating'
+        ? this.pickSettings()
+        : { publishesValues: false, publishesLocks: hasLocks };
     if (kind === 'floating') this.considerFailover();
   }
 
@@ -155,6 +160,8 @@ export class SimBroker {
       clock,
       newLink: (events) => this.connect(board, events, this.prng),
     });
+    if (this.settingsOf(sid).publishesLocks)
+      bridge.newLockTopics = (options) => new LockTopics(options, () => peer.replica.tree);
     const { catchUpPrng } = this;
     if (catchUpPrng !== null) {
       bridge.startCatchUp = () =>
@@ -190,6 +197,7 @@ export class SimBroker {
       selection: prng.pick(SELECTIONS),
       publishesValues: !prng.oneIn(3),
       replayBytesMax: prng.pick([65_536, 200_000, undefined]),
+      publishesLocks: this.hasLocks && (this.kind !== 'reconfigured' || !prng.oneIn(3)),
     };
   }
 

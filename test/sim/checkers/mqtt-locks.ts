@@ -1,0 +1,72 @@
+/**
+ * In the end, the broker retains a report of exactly the locks that the web UI would find in the
+ * leader's tree, or none if that leader has lock topics off. No report ever has an address, an
+ * excluded contender, or the id of one that is private in the sender's tree.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { LockReader } from '../../../node/core/locks/lock-reader.ts';
+import type { DataTree } from '../../../node/core/tree/data-tree.ts';
+import type { Znode } from '../../../node/core/tree/table/znode.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { PathFilter } from '../../../node/mqtt/path-filter.ts';
+import type { BridgeSettings } from '../world/sim-broker.ts';
+import { isPublic } from './mqtt-history.ts';
+
+export const LOCK = 'picket/lock';
+const RULE = 'lock topics';
+
+/** Returns what a report that is being sent must not reveal. */
+export function findLockLeak(
+  payload: string,
+  tree: DataTree,
+  { selection }: BridgeSettings,
+): Violation | undefined {
+  const filter = new PathFilter(selection);
+  for (const { id, token } of JSON.parse(payload || '{}').holders ?? []) {
+    const node = [...tree.all()].find((it) => it.czxid === token);
+    if (
+      node === undefined ||
+      (filter.isSelected(node.path) && [undefined, idOf(node)].includes(id))
+    )
+      continue;
+    return new Violation(RULE, `${payload} reveals too much of ${node.path}`);
+  }
+  return undefined;
+}
+
+export function checkLockTopics(
+  retained: ReadonlyMap<string, string>,
+  tree: DataTree,
+  { selection, publishesLocks }: BridgeSettings,
+): void {
+  const filter = new PathFilter(selection);
+  const topics = new Set([...retained.keys()].filter((it) => it.startsWith(LOCK)));
+  for (const { path } of publishesLocks ? tree.all() : []) {
+    const expected = filter.isSelected(path) ? reportOf(tree, path, filter) : undefined;
+    if (expected === undefined) continue;
+    const payload = retained.get(LOCK + path);
+    topics.delete(LOCK + path);
+    if (isDeepStrictEqual(JSON.parse(payload ?? '{}'), JSON.parse(expected))) continue;
+    throw new Violation(RULE, `the broker retains ${payload ?? 'nothing'} instead of ${expected}`);
+  }
+  for (const topic of topics) throw new Violation(RULE, `${topic} is not cleared`);
+}
+
+/** The workload's queues are short, so this lists and counts all contenders itself. */
+function reportOf(tree: DataTree, path: string, filter: PathFilter): string | undefined {
+  const options = { tree, canRead: () => true, contendersMax: 100, unitsPerName: 1 };
+  const step = new LockReader(options).read(path).next();
+  const lock = step.done && step.value?.path === path ? step.value : undefined;
+  const shown = lock?.contenders.filter(({ node }) => filter.isSelected(node.path)) ?? [];
+  if (shown.length === 0) return undefined;
+  const holders = shown
+    .filter((it) => it.isHolder)
+    .map(({ node, mode }) => ({ id: idOf(node), token: node.czxid, mode }));
+  const counts = { holderCount: holders.length, waiting: shown.length - holders.length };
+  return JSON.stringify({ path, kind: lock?.kind, holders, ...counts });
+}
+
+function idOf({ acl, data }: Znode): string | undefined {
+  const text = Buffer.from(data ?? []).toString();
+  return isPublic(acl) && /^\w+$/.test(text) ? text : undefined;
+}
