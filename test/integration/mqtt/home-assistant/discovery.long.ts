@@ -171,7 +171,9 @@ describe('Home Assistant', () => {
   before(async () => {
     fs.writeFileSync(aclFile, 'topic readwrite picket/#\n');
     await startBroker();
-    fs.writeFileSync(path.join(dir, 'configuration.yaml'), fromPage('yaml'));
+    const sensor = blocksOf(readFile('docs/use/mqtt.md')).find((it) => it.language === 'yaml');
+    const yaml = fromPage('yaml') + sensor?.text.replace('mqtt:\n', '');
+    fs.writeFileSync(path.join(dir, 'configuration.yaml'), yaml);
     home = new HomeAssistant(dir, openPort);
     for (const { tree } of boards.slice(0, 2)) tree.mapJournalDisk(dir);
     boards[2]?.tree.removeFile('sys/class/thermal/thermal_zone0/temp');
@@ -180,7 +182,7 @@ describe('Home Assistant', () => {
       main: QUICK_BOARD,
       commandPrefix: (sid) => boards[sid - 1]?.commandPrefix ?? [],
       env: { RUNTIME_DIRECTORY: runDir },
-      config: [settings, ...FAKE_SIGNALS_ONLY],
+      config: [settings, 'picket.mqtt.locks=true', ...FAKE_SIGNALS_ONLY],
     });
   });
 
@@ -236,6 +238,17 @@ describe('Home Assistant', () => {
     assert.equal(Buffer.from((await client.getData('/home/porch')).data ?? []).toString(), 'on');
     await client.setData('/home/porch', 'off');
     await home.awaitStates({ 'switch.porch_light': 'off' });
+  });
+
+  step("shows the pump's board", async () => {
+    const client = await connect(ensemble.server(1).clientPort);
+    const contender = '/locks/pump/lock-0000000001';
+    for (const path of ['/locks', '/locks/pump', contender]) await client.create(path, 'board2');
+    await home.awaitStates({ 'sensor.pump_board': 'board2' });
+    await client.setData(contender, '10.0.0.2');
+    await home.awaitStates({ 'sensor.pump_board': 'unnamed' });
+    await client.delete(contender);
+    await home.awaitStates({ 'sensor.pump_board': 'nobody' });
   });
 
   step('has the same entities and states after its restart', async () => {
