@@ -59,10 +59,12 @@ function faultAnswer(record: RunRecord): SummaryAnswer {
     return `board${boards.length === 1 ? '' : 's'} ${boards.join(', ')}: ${label}`;
   };
   const descriptions = new Set(faults.map(describe));
-  // Nobody has a script of the observed faults, so they keep their boards even in a long list.
-  const labels = [...new Set(faults.map((it) => (it.isObserved ? describe(it) : it.label)))].join(
-    '; ',
-  );
+  // No script lists the observed faults, so their boards are named even in a long list.
+  const offline = [...new Set(faults.flatMap((it) => (it.isObserved ? it.boards : [])))];
+  offline.sort((a, b) => a - b);
+  const labelOf = (it: FaultSpan): string =>
+    it.isObserved ? describe({ ...it, boards: offline }) : it.label;
+  const labels = [...new Set(faults.map(labelOf))].join('; ');
   const losses = majorityLosses(record);
   const lossText = losses.length > 0 ? '; the majority was lost' : '';
   const headline =

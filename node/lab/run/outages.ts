@@ -34,6 +34,7 @@ export class Outages {
   /** Boards that respond again, but do not serve yet. */
   private readonly returning = new Set<number>();
   private isMajorityLost = false;
+  private majorityBackMs = 0;
   private isWatching = false;
 
   constructor(run: WatchedRun) {
@@ -52,8 +53,9 @@ export class Outages {
   /** An outage is dated from its board's last response, so none can start before this time. */
   get settledMs(): number | undefined {
     if (!this.isWatching) return undefined;
-    const online = this.run.boards.all.filter(({ sid }) => !this.open.has(sid));
-    return Math.min(...online.map(({ sid }) => this.lastSeenMs(sid)));
+    const { boards, states } = this.run;
+    const online = boards.all.filter(({ sid }) => !this.open.has(sid));
+    return Math.min(...online.flatMap(({ sid }) => states.lastContact(sid)?.requestedMs ?? []));
   }
 
   async watch(): Promise<void> {
@@ -123,22 +125,24 @@ export class Outages {
   }
 
   private updateMajority(sids: readonly number[]): void {
-    const { clock, recorder, states } = this.run;
+    const { boards, clock, recorder, states } = this.run;
     const sinceMs = (sid: number): number | undefined =>
       this.open.get(sid)?.fromMs ?? this.downByStepMs(sid);
     const down = sids.filter((sid) => sinceMs(sid) !== undefined);
     const { isMajority, text: count } = this.countVoters(down);
-    const fromMs = Math.max(0, ...down.map((sid) => sinceMs(sid) ?? 0));
+    const fromMs = Math.max(this.majorityBackMs, ...down.map((sid) => sinceMs(sid) ?? 0));
     // Between two steps, a repaired board may be back before a poll shows it.
     const isCertain = this.open.size > 0 || clock.nowMs() - fromMs >= OUTAGE_MS_MIN;
     if (isMajority && this.isMajorityLost) {
       const text = `The majority is back: ${count}`;
-      recorder.add({ type: 'effect', effect: 'majority back', text });
+      this.majorityBackMs = recorder.add({ type: 'effect', effect: 'majority back', text }).atMs;
       this.isMajorityLost = false;
     } else if (!isMajority && !this.isMajorityLost && isCertain) {
-      const text =
-        `The majority is lost: ${count}. Stopping writes is right, because the missing boards ` +
-        'could be electing a leader of their own';
+      const lesson =
+        this.open.size === sids.length && boards.kind === 'real'
+          ? "Unless you unplugged them all, check this computer's own network"
+          : 'Stopping writes is right, because a write is safe only once a majority has stored it';
+      const text = `The majority is lost: ${count}. ${lesson}`;
       recorder.add({ type: 'effect', effect: 'majority lost', text }, fromMs);
       this.isMajorityLost = true;
     }

@@ -135,8 +135,9 @@ test('real boards: a scripted run names an outage that no step caused', async (t
   // The step's own outage is listed once, and a majority that never returns breaks nothing.
   const second = startLab(t, 'steps: [unplug board 0 for 1ms, wait 3s]', ...flags, '--patience=3s');
   await second.waitFor(/Unplug <pi1>/);
-  await ensemble.kill(0);
+  await ensemble.kill(0, 'SIGSTOP');
   await second.waitFor(/Board 0 \S+ does not respond/);
+  await ensemble.kill(0);
   second.write('\n');
   await second.waitFor(/Plug <pi1>/);
   await ensemble.restart(0);
