@@ -3,6 +3,7 @@
  * data, and both the terminal output and the HTML report are derived only from it. Times are
  * milliseconds since the start of the run. Boards are identified by server id.
  */
+import type { ElectionStory } from '../core/elections/story-types.ts';
 import type { Figure } from './report/figure.ts';
 
 export interface RunRecord extends RunMetadata {
@@ -14,6 +15,8 @@ export interface RunRecord extends RunMetadata {
   /** The guarantees. `promises` and `exhibits` (figures) are field names of the `--json` format. */
   readonly promises: readonly GuaranteeResult[];
   readonly exhibits: readonly Figure[];
+  /** In chronological order. */
+  readonly elections: readonly RunElection[];
   /**
    * `broken`: a guarantee that was expected to hold was violated. `not tried`: the run could not
    * test what the scenario is about. `aborted`: the run did not finish.
@@ -22,6 +25,9 @@ export interface RunRecord extends RunMetadata {
   /** The outcome and its reason, in one sentence. */
   readonly summary: string;
 }
+
+/** `atMs` is when the lab first saw the result. */
+export type RunElection = ElectionStory & { readonly atMs: number };
 
 /** The part of the record known before the run starts. `lesson` is the scenario's introduction. */
 export interface RunMetadata {

@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { PeerState } from '../../node/core/zab/election/vote.ts';
+import { PeerState, type Vote } from '../../node/core/zab/election/vote.ts';
 import { queryElections } from '../../node/ensemble/query-elections.ts';
 import type { BoardEvent, CapturedVote } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
@@ -84,33 +84,27 @@ function ensembleContract(kind: Kind): void {
         const source = await queryElections(sid, boardOf(boards, sid).client, t.signal);
         const record = typeof source === 'string' ? assert.fail(source) : source.at(-1);
         assert.deepEqual([record?.leader, record?.outcome], [leader, 'vote']);
-        // Both directions: what this server has received, and what it claims to have cast.
-        const other = survivors.find((it) => it !== sid) ?? 0;
-        const recordedFrom = (sender: number): string[] =>
+        const round = record?.votes.at(-1)?.round;
+        const text = (vote: Vote | null) => `${vote?.leader} ${vote?.zxid} ${vote?.peerEpoch}`;
+        const recorded = (sender: number): string[] =>
           (record?.votes ?? [])
-            .filter(({ from }) => from === sender)
-            .map(({ round, vote }) => `${round}: ${vote?.leader} ${vote?.zxid} ${vote?.peerEpoch}`);
-        const capturedFrom = (sender: number): string[] => {
-          const texts = votes
-            .slice(fromIndex)
-            .filter(({ from, to }) => from === sender && survivors.includes(to))
+            .filter((it) => it.from === sender && it.round === round)
+            .map(({ vote }) => text(vote));
+        const captured = (sender: number): string[] => {
+          const sent = votes.slice(fromIndex).filter(({ from }) => from === sender);
+          const ofRound = sent
             .map(({ notification }) => notification)
-            .filter(({ state }) => state === PeerState.looking)
-            .map((it) => `${it.electionEpoch}: ${it.leader} ${it.zxid} ${it.peerEpoch}`);
-          return [...new Set(texts)];
+            .filter((it) => it.state === PeerState.looking && it.electionEpoch === round);
+          return [...new Set(ofRound.map(text))];
         };
-        await until('the last vote to be captured', WAIT_MS, () => {
-          return [sid, other].every((it) => capturedFrom(it).at(-1) === recordedFrom(it).at(-1));
+        await until('the last votes to be captured', WAIT_MS, () => {
+          return survivors.every((it) => captured(it).at(-1) === recorded(it).at(-1));
         });
-        const isSuffix = (list: string[], of: string[]): boolean =>
-          list.length > 0 && of.slice(-list.length).join() === list.join();
-        // A vote of an earlier round is not recorded, and a first vote that is beaten is not sent.
-        const round = (recordedFrom(other)[0] ?? '').split(':')[0];
-        const counted = capturedFrom(other).filter(
-          (it) => Number.parseInt(it, 10) >= Number(round),
-        );
-        assert.deepEqual(recordedFrom(other), counted);
-        assert.ok(isSuffix(capturedFrom(sid), recordedFrom(sid)), `${recordedFrom(sid)}`);
+        const other = survivors.find((it) => it !== sid) ?? 0;
+        assert.notDeepEqual(recorded(other), []);
+        assert.deepEqual(recorded(other), captured(other));
+        // A server that already knows a better vote does not send its own.
+        assert.deepEqual(recorded(sid).slice(-captured(sid).length), captured(sid));
       }
     });
   });

@@ -3,8 +3,10 @@
  * prior knowledge: the scenario's introduction (`lesson`) and figures come first, then the summary,
  * the evidence and a glossary.
  */
+
 import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
 import { buildSummaryAnswers, formatPeriod, type SummaryAnswer } from './answers.ts';
+import { renderElections } from './elections-html.ts';
 import { describeEvent, isKeyEvent, toneOf } from './event-text.ts';
 import { renderFigure } from './figure-html.ts';
 import {
@@ -69,6 +71,7 @@ export function renderHtmlReport(record: RunRecord): string {
     ${selfCareSection(record)}
     ${guaranteesSection(record)}
     ${eventsSection(record)}
+    ${electionsSection(record)}
     ${latencySection(record)}
     ${gapsSection(record)}
     ${repeatSection(record)}
@@ -131,6 +134,11 @@ function eventsSection(record: RunRecord): Html {
     <details><summary>All ${pluralize(events.length, 'event')}</summary>
     <ol class="story">${events.map(item)}</ol></details>`;
   return section('What happened', 'Faults, repairs and leader changes, in order.', card(eventList));
+}
+
+function electionsSection({ elections }: RunRecord): Content {
+  const caption = "Who became the leader, and why, from the servers' own records.";
+  return elections.length > 0 && section('Elections', caption, card(renderElections(elections)));
 }
 
 function latencySection(record: RunRecord): Content {

@@ -2,6 +2,7 @@
  * Runs one scenario: starts the boards, executes the steps under client load, repairs all faults
  * and checks the guarantees. The boards are always closed afterward.
  */
+
 import { setMaxListeners } from 'node:events';
 import {
   type Board,
@@ -21,12 +22,13 @@ import { checkOutageGuarantees, summarizeOutages } from '../guarantees/during-ou
 import { awaitEpoch } from '../guarantees/elections.ts';
 import { logLines } from '../guarantees/findings.ts';
 import type { Phase, RunMetadata, RunRecord } from '../record.ts';
-import { formatCount, formatElapsed, toSentence } from '../report/format.ts';
+import { boardName, formatCount, formatElapsed, toSentence } from '../report/format.ts';
 import { expandSteps, type PlannedStep } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { DOMAIN } from '../scenario/targets.ts';
 import type { RunningWorkload, WorkloadContext } from '../workload.ts';
 import { BoardStates } from './board-states.ts';
+import { ElectionCollector } from './election-collector.ts';
 import { boardsText } from './fault-text.ts';
 import { LAB_ZNODE, resetLabTree } from './lab-tree.ts';
 import { isKilledByHand, type Operator, REBOOT_MS, runOpenStep } from './open-step.ts';
@@ -63,6 +65,7 @@ class Run {
   private readonly exits: RunState['exits'] = [];
   private boards: Boards | null = null;
   private outages: Outages | undefined;
+  private elections: ElectionCollector | undefined;
   private fullDiskFindings: RunFindings | undefined;
 
   constructor(options: RunOptions) {
@@ -95,6 +98,7 @@ class Run {
         ...conclude(scenario, runFindings),
         durationMs: Math.ceil(this.clock.nowMs()),
         exhibits: runFindings.exhibits ?? [],
+        elections: this.elections?.tell((sid) => boardName(metadata, sid)) ?? [],
         events: [...this.recorder.events].sort((a, b) => a.atMs - b.atMs),
         requests: [...this.recorder.requests, ...this.recorder.unanswered()],
       };
@@ -194,6 +198,8 @@ class Run {
     await this.executePlan(initialFaults, executor, null);
     await this.start(run);
     void run.outages.watch();
+    this.elections = new ElectionCollector(run);
+    await this.elections.start();
     try {
       return await this.runSteps(run, executor, context, plan);
     } catch (error) {
@@ -232,6 +238,7 @@ class Run {
     const recovery = await checkRecovery(run);
     await awaitEpoch(run);
     const result = await workload.finish();
+    await this.elections?.fetch();
 
     this.enterPhase('judging');
     const findings = {

@@ -60,6 +60,7 @@ export function sampleRecord(extra = ''): RunRecord {
       },
       { promise: 'all journals agree', expected: 'held', verdict: 'not tried', evidence: [] },
     ],
+    elections: [],
     exhibits: [
       { ...titled, type: 'table', columns: [extra], rows: [[extra]] },
       { ...titled, type: 'curves', curves: [{ name: extra, points: [[0, 1]] }] },

@@ -89,7 +89,7 @@ test('real boards: a follower, the leader and a majority, beside application dat
   await expect('The majority is back[^]*Writes go on.*after a pause');
   process.kill(lab.pid, 'SIGINT');
 
-  const { verdictsOf, summary, report, command, boards } = await finish(lab, 0);
+  const { verdictsOf, summary, report, command, boards, elections } = await finish(lab, 0);
   const { newLeader, writesContinue, recovery, sameData } = Guarantee;
   const guarantees = [newLeader, writesContinue, recovery, sameData, ClientGuarantee.durability];
   assert.deepEqual(new Set(verdictsOf(...guarantees)), new Set(['held']));
@@ -97,6 +97,14 @@ test('real boards: a follower, the leader and a majority, beside application dat
   assert.match(command, /--allow-data/);
   assert.equal(boards[0]?.name, '<pi1>');
   assert.doesNotMatch(fs.readFileSync(report, 'utf8'), /<pi\d>|No fault was injected/);
+  // The election before the run is left out. The records of the killed follower are kept.
+  const [failover] = elections;
+  assert.match(`${failover?.summary}`, /^Board \d \(<pi\d>\) won: /);
+  assert.equal(failover?.diagram?.parties.length, 3);
+  assert.equal(failover?.parts.length, 2);
+  assert.match(`${failover?.gaps}`, new RegExp(`^The part of board ${named(leader)} is missing`));
+  assert.ok(elections.length >= 2);
+  assert.match(fs.readFileSync(report, 'utf8'), /Elections.*won: .*class="arrow/s);
   const reader = new ZooKeeperClient({ connectString: ensemble.connectString });
   t.after(() => reader.close());
   await reader.connect();

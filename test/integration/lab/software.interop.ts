@@ -1,13 +1,16 @@
 /** Tests lab boards that run Apache ZooKeeper or the Picket version given with `--other`. */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { queryElections } from '../../../node/ensemble/query-elections.ts';
 import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
 import { openBoards } from '../../../node/lab/boards/open-boards.ts';
 import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import {
   awaitLeader,
+  boardOf,
   sendFourLetterWord,
   unwrap,
   WAIT_MS,
@@ -41,6 +44,7 @@ interopTest('the lab upgrades a board next to ZooKeeper', ['zookeeper'], async (
     until('srvr', WAIT_MS, async () => (await sendFourLetterWord(boards, sid)) || undefined);
   assert.match(await srvr(2), /picket/i);
   assert.doesNotMatch(await srvr(3), /picket/i);
+  assert.equal(await queryElections(3, boardOf(boards, 3).client, t.signal), 'unsupported');
   await withFault(boards, { kind: 'stop', sids: [1], change: { program: 'this' } }, () =>
     awaitLeader(boards, [2, 3]),
   );

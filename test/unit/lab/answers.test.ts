@@ -90,7 +90,14 @@ test('percentiles cover completed requests, and the maximum covers all requests'
 test('the report of a long run stays small, and that of an empty run has no invalid values', () => {
   const requests = Array.from({ length: 20_000 }, (_, index) => write(index * 200, 150));
   assert.ok(renderHtmlReport({ ...sampleRecord(), requests, durationMs: 4e6 }).length < 100_000);
-  const empty = { events: [], requests: [], promises: [], exhibits: [], durationMs: 0 };
+  const empty = {
+    events: [],
+    requests: [],
+    promises: [],
+    exhibits: [],
+    elections: [],
+    durationMs: 0,
+  };
   assert.doesNotMatch(renderHtmlReport({ ...sampleRecord(), ...empty }), /NaN|undefined|Infinity/);
 });
 
