@@ -412,16 +412,21 @@ export class Publisher {
       const isListingDue =
         sweep.hasPendingListing && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
       const item = isListingDue && !this.mustClaim ? undefined : this.nextItem();
-      if (this.mustSweepLocks && !sweep.isActive && this.locks?.isComplete !== false) {
-        this.mustSweepLocks = false;
-        sweep.startForLocks();
-      }
+      if (this.mustSweepLocks) this.trySweepLocks();
       if (item !== undefined) this.send(item);
       else if (sweep.hasPendingListing && this.window.size === 0) {
         this.sentSinceListing = 0;
         sweep.listNext();
       } else return;
     }
+  }
+
+  private trySweepLocks(): void {
+    if (this.sweep.isActive || this.locks?.isComplete === false) return;
+    this.mustSweepLocks = false;
+    // A listing pauses publishing, so the changes that a failover has delayed go first.
+    this.sentSinceListing = 0;
+    this.sweep.startForLocks();
   }
 
   private send(item: PublishItem, onAcknowledged?: () => void): void {
