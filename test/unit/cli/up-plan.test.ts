@@ -49,6 +49,7 @@ test('the server reads the generated configuration without warnings, in any dire
       );
       const { config, warnings } = loadConfigFile(server.configFile);
       assert.deepEqual(warnings, []);
+      assert.ok(config.mqtt?.publishesLocks);
       assert.deepEqual(
         [config.sid, config.dataDir, config.mode, config.servers.length, config.mqtt?.url],
         [

@@ -69,6 +69,14 @@ class Fixture {
     return bridge;
   }
 
+  /** Without a publisher, so that the test takes each message itself. */
+  newLockTopics(): LockTopics {
+    const [{ tree }, { clock }, { ring }] = [this, this.broker, this.start()];
+    const options = { base: 'picket', ring, clock, filter: new PathFilter(), onWork() {} };
+    const rest = { source: treeSource(() => tree), limits: BRIDGE_LIMITS, publishesValues: false };
+    return new LockTopics({ ...options, ...rest, appliesAcls: true }, () => tree);
+  }
+
   write(request: WriteRequest): void {
     assert.equal(this.driver.write(request).err, 0);
   }
@@ -149,6 +157,17 @@ describe('a lock topic', () => {
     assert.deepEqual(it.summary(), { '/pump': 'secret 1+0' });
   });
 
+  test('loses an id that becomes private while its message waits to be sent', () => {
+    const it = new Fixture('/pump');
+    it.contend('/pump/lock-', 1, 'secret');
+    const locks = it.newLockTopics();
+    locks.restart();
+    const item = locks.take();
+    assert.equal(item?.redacted?.(), undefined);
+    it.write(setAcl(nameOf('/pump/lock-', 1), ONLY_ANA));
+    assert.match(`${item?.redacted?.()}`, /"holders":\[{"token":\d+}\]/);
+  });
+
   test('never has an address, binary data or a long text as an id', () => {
     const it = new Fixture('/rw');
     const addresses = ['10.0.0.7', 'pi/10.0.0.7:80', 'fe80:0:0:0:0:0:0:1%eth0', '[::1]:2181'];
@@ -199,13 +218,10 @@ describe('a lock topic', () => {
   test('is read in slices, and not cleared if its first contenders leave meanwhile', () => {
     const it = new Fixture('/pump');
     for (let i = 0; i < 3000; i += 1) it.contend('/pump/lock-', i);
-    const [{ tree }, { clock }, { ring }] = [it, it.broker, it.start()];
-    const options = { base: 'picket', ring, clock, filter: new PathFilter(), onWork() {} };
-    const rest = { source: treeSource(() => tree), limits: BRIDGE_LIMITS, publishesValues: false };
-    const locks = new LockTopics({ ...options, ...rest, appliesAcls: true }, () => tree);
+    const locks = it.newLockTopics();
     const drain = (): string[] =>
       Array.from({ length: 20 }).flatMap(() => {
-        clock.time.runFor(1000);
+        it.broker.clock.time.runFor(1000);
         return locks.take()?.payload.toString() ?? [];
       });
     locks.onChange(nameOf('/pump/lock-', 0));
