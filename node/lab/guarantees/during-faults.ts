@@ -5,7 +5,7 @@ import type { Finding, RunEvent, TimedRequest } from '../record.ts';
 import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
 import { majorityLosses } from '../report/spans.ts';
 import { boardsText } from '../run/fault-text.ts';
-import type { InjectedFault } from '../run/run-state.ts';
+import type { InjectedFault } from '../run/injected-fault.ts';
 import { Guarantee, parseElectionLimit, parseLimit, TimedGuarantee } from './catalog.ts';
 import { checkElections } from './elections.ts';
 import { brokenFinding, heldFinding, untestedFinding } from './findings.ts';

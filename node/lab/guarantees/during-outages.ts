@@ -8,8 +8,9 @@ import { formatElapsed, pluralize, toSentence } from '../report/format.ts';
 import { eventsOf } from '../report/spans.ts';
 import { RETURN_LAG_MS } from '../run/board-states.ts';
 import { boardsText } from '../run/fault-text.ts';
+import type { InjectedFault } from '../run/injected-fault.ts';
 import type { OutagePeriod } from '../run/outages.ts';
-import type { InjectedFault, RunState } from '../run/run-state.ts';
+import type { RunState } from '../run/run-state.ts';
 import { Guarantee } from './catalog.ts';
 import {
   checkNewLeader,
@@ -88,7 +89,7 @@ function checkStop({ recorder }: RunObservations, faults: readonly InjectedFault
     if (writes[0] !== undefined)
       return brokenFinding(
         [
-          `${text}: the lab reached no majority, but saw ${pluralize(writes.length, 'write')} succeed`,
+          `${text}: no majority responded, but ${pluralize(writes.length, 'write')} succeeded`,
           'check whether those boards still reached the others, and how the votes are weighted',
         ],
         writes[0].atMs,
@@ -109,7 +110,8 @@ function toFault({ recorder }: RunObservations, period: OutagePeriod): InjectedF
   const hasLeader = [...states].some(([sid, state]) => state === 'leading' && !sids.includes(sid));
   const last = changes.findLast(({ state }) => state === 'leading')?.board;
   const leader = hasLeader ? undefined : sids.find((sid) => sid === last);
-  const text = `${formatPeriod({ atMs: fromMs, endMs: toMs })}, without ${boardsText(sids, leader)}`;
+  const when = formatPeriod({ atMs: fromMs, endMs: toMs });
+  const text = `${when}, without ${boardsText(sids, leader)}`;
   const times = { requestedMs: fromMs, fromMs, confirmedMs, toMs };
   return { fault: { kind: 'cable', sids }, sids, text, leader, caveat: undefined, ...times };
 }

@@ -1,7 +1,7 @@
 /** The part of a run that guarantees about faults are checked against. */
 import type { RunEvent, TimedRequest } from '../record.ts';
+import type { InjectedFault } from '../run/injected-fault.ts';
 import type { RunClock } from '../run/run-clock.ts';
-import type { InjectedFault } from '../run/run-state.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 
 export interface RunObservations {

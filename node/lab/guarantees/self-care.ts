@@ -5,7 +5,7 @@ import type { Finding, RunEvent } from '../record.ts';
 import { formatElapsed } from '../report/format.ts';
 import { type EventOf, eventsOf } from '../report/spans.ts';
 import { boardsText } from '../run/fault-text.ts';
-import type { InjectedFault } from '../run/run-state.ts';
+import type { InjectedFault } from '../run/injected-fault.ts';
 import { brokenFinding, heldFinding, untestedFinding } from './findings.ts';
 import { type RunObservations, votersOf } from './observations.ts';
 

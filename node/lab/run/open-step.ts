@@ -101,7 +101,7 @@ function createWriteNarrator({ clock, recorder, outages }: RunState): () => void
     const nowMs = clock.nowMs();
     if (isPaused || nowMs - lastWriteMs - clock.stalledMs(lastWriteMs, nowMs) < PAUSE_MS_MIN)
       return;
-    const text = `Writes have stopped: none was acknowledged for ${formatElapsed(nowMs - lastWriteMs)}`;
+    const text = `Writes have stopped: none succeeded for ${formatElapsed(nowMs - lastWriteMs)}`;
     recorder.add({ type: 'effect', effect: 'writes stop', text });
     isPaused = true;
   };

@@ -2,13 +2,18 @@
  * Records what happens to the boards, as opposed to what the steps do: outages that no step caused,
  * and the loss of the majority, whatever caused it.
  */
+
+import type { Boards } from '../boards/boards.ts';
 import { OUTAGES } from '../boards/faults.ts';
 import { votersOf } from '../guarantees/observations.ts';
 import { BOARD_STATE_LABELS, capitalize, formatElapsed, pluralize } from '../report/format.ts';
 import { eventsOf } from '../report/spans.ts';
-import { OUTAGE_MS_MIN } from './board-states.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { type BoardStates, OUTAGE_MS_MIN } from './board-states.ts';
 import { boardsText } from './fault-text.ts';
-import type { RunState } from './run-state.ts';
+import type { InjectedFault } from './injected-fault.ts';
+import type { Recorder } from './recorder.ts';
+import type { RunClock } from './run-clock.ts';
 
 const POLL_MS = 50;
 
@@ -23,7 +28,16 @@ export interface OutagePeriod {
   toMs: number;
 }
 
-type WatchedRun = Omit<RunState, 'outages' | 'exits'>;
+export interface WatchedRun {
+  readonly scenario: Scenario;
+  readonly clock: RunClock;
+  readonly recorder: Recorder;
+  readonly boards: Boards;
+  readonly states: BoardStates;
+  /** The timeout for anything that must eventually happen, such as an election. */
+  readonly waitTimeoutMs: number;
+  readonly faults: InjectedFault[];
+}
 
 export class Outages {
   /** The boards that a step is taking down. By hand, that takes a while. */
@@ -176,9 +190,8 @@ export class Outages {
         votersOf(scenario));
     const total = isReal ? boards.all.filter((it) => !it.isObserver).length : voters.length;
     const online = voters.filter((sid) => !down.includes(sid)).length;
-    return {
-      isMajority: 2 * online > total,
-      text: `${online} of ${pluralize(total, 'voting board')} ${online === 1 ? 'is' : 'are'} online`,
-    };
+    const verb = online === 1 ? 'is' : 'are';
+    const text = `${online} of ${pluralize(total, 'voting board')} ${verb} online`;
+    return { isMajority: 2 * online > total, text };
   }
 }

@@ -15,8 +15,9 @@ import type { PlannedStep } from '../scenario/plan.ts';
 import type { Action, FaultStep, ReplaceStep } from '../scenario/scenario.ts';
 import { type EnsembleState, findAbsentTarget, resolveTarget } from '../scenario/targets.ts';
 import { boardsText, faultText, repairText } from './fault-text.ts';
+import type { InjectedFault } from './injected-fault.ts';
 import { growTree } from './lab-tree.ts';
-import { awaitAllBoards, type InjectedFault, type RunState } from './run-state.ts';
+import { awaitAllBoards, type RunState } from './run-state.ts';
 
 /** If `awaitGuarantees` delays a repair by more than this, it records a note with the reason. */
 const SILENT_EXTENSION_MS = 2000;

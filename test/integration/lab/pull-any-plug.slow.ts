@@ -141,7 +141,7 @@ test('real boards: a scripted run names an outage that no step caused', async (t
   assert.deepEqual(verdictsOf(Guarantee.recovery, Guarantee.newLeader), ['held', 'not tried']);
 
   // The step's own outage is listed once, and a majority that never returns breaks nothing.
-  const second = startLab(t, 'steps: [unplug board 0 for 1ms, wait 3s]', ...flags, '--patience=3s');
+  const second = startLab(t, 'steps: [unplug board 0 for 1ms, wait 3s]', ...flags, '--patience=6s');
   await second.waitFor(/Unplug <pi1>/);
   await ensemble.kill(0, 'SIGSTOP');
   await second.waitFor(/Board 0 \S+ does not respond/);

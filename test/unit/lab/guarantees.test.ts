@@ -21,8 +21,8 @@ import {
 } from '../../../node/lab/guarantees/during-faults.ts';
 import type { RunObservations } from '../../../node/lab/guarantees/observations.ts';
 import type { RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
+import type { InjectedFault } from '../../../node/lab/run/injected-fault.ts';
 import type { Znodes } from '../../../node/lab/run/lab-tree.ts';
-import type { InjectedFault } from '../../../node/lab/run/run-state.ts';
 import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
 import type { FinalState } from '../../../node/lab/workload.ts';
 import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';

@@ -11,7 +11,7 @@ import {
   haveVotersChanged,
 } from '../../../node/lab/guarantees/self-care.ts';
 import type { RunEvent, Verdict } from '../../../node/lab/record.ts';
-import type { InjectedFault } from '../../../node/lab/run/run-state.ts';
+import type { InjectedFault } from '../../../node/lab/run/injected-fault.ts';
 import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
