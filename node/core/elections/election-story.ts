@@ -8,15 +8,18 @@ import { drawVotes } from './vote-diagram.ts';
 export type ElectionSource = readonly ElectionRecord[] | 'noResponse' | 'unsupported';
 
 const CAPTION =
-  'A vote is (candidate, its last zxid). Votes are compared by epoch, then zxid, then id, and a ' +
-  'server adopts a better one. An arrow shows who recorded a vote. Boards have no common clock, ' +
-  'so the order is by cause.';
+  'A vote is (candidate, its last zxid), with only the counter of the zxid if the epochs are ' +
+  'equal. Votes are compared by epoch, then zxid, then id, and a server adopts a better one. An ' +
+  'arrow shows who recorded a vote. Boards have no common clock, so the order is by cause.';
 
-const GAP_TEXTS = {
-  noResponse: 'no response',
-  unsupported: 'ZooKeeper, and Picket before 0.7.0, keep no record of elections',
-  none: `no record of voting. A server keeps its last ${ELECTIONS_MAX} elections until it stops`,
-} as const;
+const GAP_TEXTS: Readonly<Record<string, (names: string) => string>> = {
+  noResponse: (names) => `The part of ${names} is missing: no response.`,
+  unsupported: (names) =>
+    `The part of ${names} is missing: ZooKeeper, and Picket before 0.7.0, keep no record.`,
+  none: (names) =>
+    `No record shows that ${names} voted. A server keeps only its last ${ELECTIONS_MAX} ` +
+    'elections, and forgets them when it stops.',
+};
 
 export function tellElection(
   { epoch, leader }: Pick<ElectionRecord, 'epoch' | 'leader'>,
@@ -41,7 +44,7 @@ export function tellElection(
   };
   const gaps = Object.entries(GAP_TEXTS).flatMap(([gap, text]) => {
     const sids = voters.filter((sid) => gapOf(sid) === gap);
-    return sids.length === 0 ? [] : `The part of ${formatNames(sids, name)} is missing: ${text}.`;
+    return sids.length === 0 ? [] : text(formatNames(sids, name));
   });
   return {
     epoch,

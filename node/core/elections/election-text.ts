@@ -25,6 +25,7 @@ export function explainOutcome(
   }
   const winner = candidaciesIn(witnesses).get(leader);
   if (winner !== undefined) return `${name(leader)} won: ${explainWin(winner, witnesses, name)}`;
+  if (records.length === 0) return `no record shows an election of ${name(leader)}`;
   return `${name(leader)} became the leader; no record of the votes is available`;
 }
 
@@ -47,7 +48,7 @@ export function describeCatchUp({ mode, txns }: CatchUp): string {
 
 /** Such as `servers 1, 2 and 3`. Every name begins with the same noun. */
 export function formatNames(sids: readonly number[], name: NameOf): string {
-  const [first = '', ...others] = sids.map(name);
+  const [first = '', ...others] = [...sids].sort((a, b) => a - b).map(name);
   if (others.length === 0) return first;
   const ids = [first.replace(' ', 's '), ...others.map((it) => it.slice(it.indexOf(' ') + 1))];
   return `${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`;
@@ -85,7 +86,7 @@ function explainWin(winner: Vote, records: readonly ElectionRecord[], name: Name
     comparison = `it had newer writes than ${rival}`;
   } else {
     const tied = rivals.filter((it) => it.zxid === best.zxid && it.peerEpoch === best.peerEpoch);
-    const sids = tied.map(({ leader }) => leader).reverse();
+    const sids = tied.map(({ leader }) => leader);
     const senders = new Set(records.flatMap(({ votes }) => votes.map(({ from }) => from)));
     comparison =
       senders.size <= 2

@@ -5,12 +5,12 @@ import { renderSequenceDiagram } from './figure-html.ts';
 import { formatRunTime } from './format.ts';
 import { type Html, html } from './html.ts';
 
-/** The last ones, because the first is usually the start of the boards. */
+/** The earlier ones are collapsed. */
 const OPEN_MAX = 2;
 
 export function renderElections(elections: readonly RunElection[]): Html[] {
   return elections.map(({ atMs, epoch, summary, diagram, parts, gaps }, index) => {
-    const isOpen = index > 0 ? index >= elections.length - OPEN_MAX : elections.length === 1;
+    const isOpen = index >= elections.length - OPEN_MAX;
     const observers = parts.filter(({ isObserver }) => isObserver);
     return html`<details class="election"${isOpen && ' open'}>
       <summary><span class="soft">${formatRunTime(atMs)}, epoch ${epoch}:</span>

@@ -90,7 +90,8 @@ const TIMELINE = html`
   .group { margin-bottom: .7rem }
   .lane { display: grid; grid-template-columns: clamp(5.8rem, 12vw, 9rem) 1fr }
   .name { position: sticky; left: 0; z-index: 1; display: grid; align-content: center;
-    background: var(--card); font-size: .85rem; line-height: 1.15; padding-right: .4rem }
+    background: var(--card); font-size: .85rem; line-height: 1.15; padding-right: .4rem;
+    overflow-wrap: anywhere }
   .track { position: relative; min-height: 1.85rem; overflow: clip }
   .bar { position: absolute; top: calc(50% - .8rem); height: 1.6rem; min-width: 2px; display: flex;
     flex-wrap: wrap; overflow: clip; border-radius: .2rem; font-size: .8rem; line-height: 1.6rem;

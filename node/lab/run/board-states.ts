@@ -42,6 +42,7 @@ export class BoardStates {
   unplugging: readonly number[] = [];
   private readonly statuses = new Map<number, BoardStatus>();
   private readonly contacts = new Map<number, Contact>();
+  private readonly firstMissMs = new Map<number, number>();
   private readonly clock: RunClock;
   private readonly recorder: Recorder;
   private isFrozen = false;
@@ -135,12 +136,16 @@ export class BoardStates {
   private handleResponse(sid: number, response: string, requestedMs: number): void {
     const nowMs = this.clock.nowMs();
     if (response === '') {
+      // A poll that fails while the lab is stalled proves nothing, until a later one fails too.
+      const firstMissMs = this.firstMissMs.get(sid) ?? requestedMs;
+      this.firstMissMs.set(sid, firstMissMs);
       if (this.clock.stalledMs(requestedMs, nowMs) > 0) return;
-      this.setState(sid, 'silent', requestedMs);
+      this.setState(sid, 'silent', firstMissMs);
       const status = this.statuses.get(sid);
       if (status?.state === 'silent') status.missedMs = nowMs;
       return;
     }
+    this.firstMissMs.delete(sid);
     const { role, zxid } = parseSrvr(response);
     const wasObserver = this.contacts.get(sid)?.isObserver ?? false;
     const isObserver = isServingRole(role) ? role === 'observing' : wasObserver;

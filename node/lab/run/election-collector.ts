@@ -70,9 +70,12 @@ export class ElectionCollector {
       const key = `${it.epoch} ${it.leader}`;
       if (it.epoch > this.earlierEpoch && !elections.has(key)) elections.set(key, it);
     }
-    return [...elections.values()]
-      .sort((a, b) => a.atMs - b.atMs || a.epoch - b.epoch)
-      .map((it) => ({ atMs: it.atMs, ...tellElection(it, this.sourcesOf(it), name) }));
+    const sorted = [...elections.values()].sort((a, b) => a.epoch - b.epoch);
+    return sorted.map((it, index) => ({
+      // The record of a brief epoch can arrive after that of the next one.
+      atMs: Math.min(...sorted.slice(index).map(({ atMs }) => atMs)),
+      ...tellElection(it, this.sourcesOf(it), name),
+    }));
   }
 
   private get records(): ElectionRecord[] {

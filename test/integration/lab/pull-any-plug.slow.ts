@@ -71,6 +71,8 @@ test('real boards: a follower, the leader and a majority, beside application dat
   const expect = (pattern: string): Promise<unknown> => lab.waitFor(new RegExp(pattern));
   lab.closeInput();
   await expect("wait like ZooKeeper's[^]*Unplug any board");
+  const intruder = startLab(t, 'pull-any-plug', ...flags, '--allow-data');
+  await intruder.waitFor(/another lab is writing to \/picket-lab/);
   const follower = (leader + 1) % 3;
   // Like a board without power, a suspended server resets no connection.
   await ensemble.kill(follower, 'SIGSTOP');
@@ -102,7 +104,10 @@ test('real boards: a follower, the leader and a majority, beside application dat
   assert.match(`${failover?.summary}`, /^Board \d \(<pi\d>\) won: /);
   assert.equal(failover?.diagram?.parties.length, 3);
   assert.equal(failover?.parts.length, 2);
-  assert.match(`${failover?.gaps}`, new RegExp(`^The part of board ${named(leader)} is missing`));
+  assert.match(
+    `${failover?.gaps}`,
+    new RegExp(`^No record shows that board ${named(leader)} voted`),
+  );
   assert.ok(elections.length >= 2);
   assert.match(fs.readFileSync(report, 'utf8'), /Elections.*won: .*class="arrow/s);
   const reader = new ZooKeeperClient({ connectString: ensemble.connectString });

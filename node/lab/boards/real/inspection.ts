@@ -21,6 +21,9 @@ const RESPONSE_TIMEOUT_MS = 5000;
 /** How long to wait for a board to serve, in case an election is in progress. */
 const SERVING_TIMEOUT_MS = 10_000;
 const POLL_MS = 200;
+/** The clients of a running lab write many times in this period. */
+const IDLE_TEST_MS = 700;
+const IDLE_TEST_ZNODES = 20;
 const NAMES_SHOWN = 5;
 /** The entry that each server creates for itself in the service registry. */
 const SERVER_ENTRY_PATTERN = new RegExp(`^${REGISTRY_SERVICE}/server\\d+$`);
@@ -85,12 +88,14 @@ function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]):
   throw new BoardsError(`${problem}: list all boards of one ensemble`);
 }
 
-async function checkTree(board: ListedBoard, { labZnode, allowsData }: RealOptions): Promise<void> {
+async function checkTree(board: ListedBoard, options: RealOptions): Promise<void> {
+  const { labZnode, allowsData } = options;
   const remedy = allowsData
     ? 'see picket status'
     : 'the lab runs only on an ensemble without application data, except for ' +
       'pull-any-plug with --allow-data';
-  const paths = await listUsedPaths(board, allowsData).catch((error: Error) => {
+  const paths = await listUsedPaths(board, options).catch((error: Error) => {
+    if (error instanceof BoardsError) throw error;
     if (error instanceof LoginError) throw new BoardsError(error.message);
     if (hasCode(error, ErrorCode.sessionClosedRequireSaslAuth)) {
       const options = 'SASL (--sasl-file) or a certificate (--cert-file)';
@@ -107,7 +112,10 @@ async function checkTree(board: ListedBoard, { labZnode, allowsData }: RealOptio
 }
 
 /** The topmost znodes other than the servers' registry entries, plus the root if it has data. */
-async function listUsedPaths(board: ListedBoard, allowsData = false): Promise<string[]> {
+async function listUsedPaths(
+  board: ListedBoard,
+  { labZnode, allowsData }: RealOptions,
+): Promise<string[]> {
   const connectString = formatHostPort(board.client);
   const { dial } = board.client;
   const client = new ZooKeeperClient({
@@ -117,7 +125,7 @@ async function listUsedPaths(board: ListedBoard, allowsData = false): Promise<st
   });
   try {
     await client.connect();
-    // The session was still worth opening, because it tests the login.
+    await requireIdle(client, labZnode);
     if (allowsData) return [];
     await client.sync('/');
     const used = (await client.getData('/')).stat.dataLength > 0 ? ['/'] : [];
@@ -133,4 +141,22 @@ async function listUsedPaths(board: ListedBoard, allowsData = false): Promise<st
   } finally {
     await client.close();
   }
+}
+
+/** A run begins by deleting the lab's znode, which would spoil another run. */
+async function requireIdle(client: ZooKeeperClient, labZnode: string): Promise<void> {
+  if ((await client.exists(labZnode)) === null) return;
+  const names = await client.getChildren(labZnode).catch(() => []);
+  const paths = [
+    labZnode,
+    ...names.slice(0, IDLE_TEST_ZNODES).map((it) => childPath(labZnode, it)),
+  ];
+  const readVersions = async (): Promise<string> => {
+    const stats = await Promise.all(paths.map((path) => client.exists(path)));
+    return stats.map((stat) => `${stat?.mzxid} ${stat?.pzxid}`).join();
+  };
+  const before = await readVersions();
+  await delay(IDLE_TEST_MS);
+  if (before === (await readVersions())) return;
+  throw new BoardsError(`another lab is writing to ${labZnode}: wait until it ends`);
 }

@@ -110,11 +110,13 @@ test('a server that returns has joined, and knows nothing about the votes', () =
   cluster.crash(3);
   settle();
   cluster.start(3);
-  assert.match(tell().gaps.join(), /^The part of server 3 is missing: no record/);
+  assert.match(tell().gaps.join(), /^No record shows that server 3 voted/);
   assert.equal(summarizeRecord(lastOf(3))[0], 'election: joined leader 2');
   const alone = tell([1, 2].map((sid) => [sid, 'noResponse']));
   assert.equal(alone.summary, 'Server 2 became the leader; no record of the votes is available.');
   assert.equal(alone.diagram, null);
+  const { summary } = tellElection({ epoch: 9, leader: 77 }, new Map(), serverName);
+  assert.equal(summary, 'No record shows an election of server 77.');
 });
 
 test('random failovers: each change of a vote follows a message with that vote', () => {
