@@ -20,7 +20,6 @@ import {
 } from './envelope.ts';
 import { type ChainLink, type ChainPosition, endOf } from './event-chain.ts';
 import type { BridgeLimits } from './limits.ts';
-import type { Orphan } from './orphan-sweep.ts';
 import type { PathFilter } from './path-filter.ts';
 import {
   cursorTopic,
@@ -168,7 +167,7 @@ export class PublishItems {
     return this.clearValue(path);
   }
 
-  clearOrphan({ path, kind }: Orphan): PublishItem {
+  clearOrphan(path: string, kind: RetainedKind | 'lock'): PublishItem {
     const { base } = this.options;
     return kind === 'state' ? this.clear(path) : createClearing(pathToTopic(base, kind, path));
   }

@@ -466,7 +466,7 @@ export class Publisher {
       return this.cursor(isResyncing);
     }
     const orphan = this.items.hasPending ? undefined : this.sweep.takeOrphan();
-    if (orphan !== undefined) return this.items.clearOrphan(orphan);
+    if (orphan !== undefined) return this.items.clearOrphan(orphan.path, orphan.kind);
     // `takeOrphan` ends the sweep if the remaining orphans' znodes have been recreated. Run again
     // to publish the cursor that marks the end of the resync.
     if (isResyncing && !this.isResyncing) this.schedule();

@@ -5,6 +5,7 @@ import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache
 import { KAZOO_ENV } from '../../helpers/apache/versions.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { PYTHON } from '../../helpers/interop/software.ts';
+import { retain } from '../../helpers/mqtt/mqtt.ts';
 import {
   awaitRetained,
   BridgedServer,
@@ -120,7 +121,11 @@ interopTest("a new leader corrects its frozen predecessor's state", ['mosquitto'
   await withEnsemble(PicketEnsemble.start(3, { config }), async (ensemble) => {
     const leader = await awaitLeader(ensemble);
     const topic = `picket/peer/${leader}/state`;
-    await awaitRetained(url, topic, /"leading".*"health"/);
+    for (const sid of [1, 2, 3])
+      await awaitRetained(url, `picket/peer/${sid}/state`, /ing".*"health"/);
+    // The others trust a state only if they saw it live, so make the leader repeat it.
+    await retain(url, topic, JSON.stringify({ state: 'offline', sid: leader }));
+    await awaitRetained(url, topic, /"leading"/);
     const listener = await listen(url, topic);
     // Like a power cut, this leaves the connection open, so the broker publishes no will yet.
     const pid = ensemble.pid(leader) ?? assert.fail('the leader has exited');
