@@ -108,7 +108,6 @@ interopTest('the overview of the web UI', ['chromium'], async (t) => {
     await reader.page.reload();
     await reader.page.getByText('Raspberry Pi 4').click();
     await reader.expectText('/ 31 GB (26 free) /boot/firmware', 'dt:text("Disks") + dd');
-    await reader.page.screenshot({ path: '/tmp/hw.png', fullPage: true });
   });
 
   await t.test("draws another server's load live", async () => {
