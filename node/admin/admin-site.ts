@@ -112,7 +112,7 @@ export class AdminSite implements Site {
 function pageRemedy(site: BoardSite, mode: AdminConfig['page']): string {
   return site.installation === 'ansible'
     ? `set picket_page=${mode} in the inventory, and run: ${playbookCommand('site')}`
-    : settingRemedy(site, `picket.page=${mode}`);
+    : settingRemedy(site, `picket.page=${mode}`).toString();
 }
 
 function explainUpgrade(error: unknown): never {

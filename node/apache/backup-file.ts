@@ -3,6 +3,7 @@
  * command returns in Picket or ZooKeeper. A backup has no transaction log. Its file name does not
  * matter, because its zxid is stored at the end of the file.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { znodeDigest } from '../core/tree/digest/digest.ts';
@@ -10,6 +11,7 @@ import { formatDigest } from '../core/tree/digest/running-digest.ts';
 import { ownerKind } from '../core/tree/owner.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
 import { epochOf, type Zxid } from '../core/zxid.ts';
+import { picket } from '../formats/picket-command.ts';
 import type { SnapshotParts } from '../jute/snapshot-body.ts';
 import { VERSION_DIRECTORY } from '../log/layout.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';
@@ -130,7 +132,7 @@ export async function restoreBackup(
   if (hasDigestMismatch && mustMatchDigests) {
     const remedy =
       'Take a backup while no client is writing, ' +
-      'or accept this one with picket import --ignore-digests';
+      `or accept this one with ${picket('import --ignore-digests')}`;
     throw new ApacheDataDamagedError(mismatch, remedy);
   }
   const epoch = epochIn(info);

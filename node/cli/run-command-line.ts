@@ -1,6 +1,8 @@
 /** Parses the arguments of `picket`, runs the subcommand and sets the exit code. */
+
 import process from 'node:process';
 import { CommanderError } from 'commander';
+import { setInvocation } from '../formats/picket-command.ts';
 import { picketInvocation } from '../management/command/invocation.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { createProgram } from './command-line.ts';
@@ -8,7 +10,9 @@ import { normalizeArguments } from './pasted-options.ts';
 
 export async function runCommandLine(words: readonly string[]): Promise<void> {
   try {
-    const program = createProgram(picketInvocation(), (exitCode) => {
+    const invocation = picketInvocation();
+    setInvocation(invocation, 'SUDO_USER' in process.env);
+    const program = createProgram(invocation, (exitCode) => {
       process.exitCode = exitCode;
     });
     await program.parseAsync(normalizeArguments(program, words), { from: 'user' });

@@ -2,6 +2,7 @@
  * Compares the server lines of zoo.cfg with the current members, which are those of the last
  * reconfiguration.
  */
+
 import {
   findServer,
   formatMembership,
@@ -9,6 +10,7 @@ import {
   type Membership,
 } from '../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../core/zab/membership/server-line.ts';
+import { picket } from '../formats/picket-command.ts';
 import type { PeerConfig } from './peer-config.ts';
 import { boardCommand, playbookCommand } from './remedies.ts';
 
@@ -81,5 +83,8 @@ export function memberLines(members: Membership): string[] {
 }
 
 export function replaceCommand(server: ServerSpec): string {
-  return `picket members replace ${server.sid} 'server.${server.sid}=${formatServerLine(server)}'`;
+  return (
+    `${picket('members replace')} ${server.sid} ` +
+    `'server.${server.sid}=${formatServerLine(server)}'`
+  );
 }

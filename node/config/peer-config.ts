@@ -205,6 +205,7 @@ export interface PeerConfig extends Membership {
   readonly fileText?: Password;
   /** Who maintains the file. The playbooks may adopt that of `picket init` or `picket join`. */
   readonly installation: Site['installation'];
+  readonly isFromUp?: true;
   /** `picket leave` has turned the server lines into comments, and the file has no new ones. */
   readonly hasLeft: boolean;
   /** Memory limit for the tree. The leader rejects requests that would exceed it. */

@@ -1,5 +1,7 @@
-/** The commands that messages recommend, in the form that works on one kind of installation. */
+/** The remedies and commands that depend on the kind of installation. */
 import path from 'node:path';
+import { Remedy, type Step } from '../core/boards/remedy.ts';
+import { type CommandWords, picket } from '../formats/picket-command.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { CONFIG_DEFAULT } from './default-config.ts';
 
@@ -7,30 +9,44 @@ import { CONFIG_DEFAULT } from './default-config.ts';
 export interface Site {
   readonly file: string;
   readonly installation: 'init' | 'ansible' | 'manual';
+  /** `picket up` has written the file. Its servers are started by hand, like `manual` ones. */
+  readonly isFromUp?: true;
 }
 
 const TAKES_FILE_ARGUMENT = /^(check|doctor|recover|server|set-aside)\b/;
 
-/** `words` is a subcommand with its arguments. Only root may change the package's files. */
-export function boardCommand({ file }: Pick<Site, 'file'>, words: string): string {
+/** A command for the server with this zoo.cfg. Only root may change the package's files. */
+export function boardCommand({ file }: Pick<Site, 'file'>, words: CommandWords): string {
   const absolute = path.resolve(file);
-  if (absolute === CONFIG_DEFAULT) return `sudo picket ${words}`;
+  if (absolute === CONFIG_DEFAULT) return picket(words, true);
   const option = TAKES_FILE_ARGUMENT.test(words) ? '' : '--config ';
-  return `picket ${words} ${option}${shellQuote(absolute)}`;
+  return `${picket(words)} ${option}${shellQuote(absolute)}`;
 }
 
 export function playbookCommand(playbook: string): string {
   return `ansible-playbook -K -i inventory.ini picket.cluster.${playbook}`;
 }
 
+export function run(command: string, text = 'run'): Remedy {
+  return new Remedy({ text, command });
+}
+
 /** `settings` are KEY=VALUE words, for keys that have no inventory variable of their own. */
-export function settingRemedy(site: Site, settings: string, where = 'on each board'): string {
-  if (site.installation !== 'ansible')
-    return `run ${where}: ${boardCommand(site, `config set ${settings}`)}`;
+export function settingRemedy(site: Site, settings: string, where?: string): Remedy {
+  if (site.isFromUp) {
+    const text = `add ${settings} to a copy of each zoo.cfg, because picket up overwrites them`;
+    return run(picket('server FILE'), `${text}, and start each server with its copy`);
+  }
+  if (site.installation !== 'ansible') {
+    const command = boardCommand(site, `config set ${settings}`);
+    return where
+      ? run(command, `run ${where}`)
+      : new Remedy({ text: 'run', board: 'each', command });
+  }
   const entries = JSON.stringify(
     Object.fromEntries(settings.split(' ').map((it) => it.split('='))),
   );
-  return `add ${entries} to the inventory's picket_settings, and run: ${playbookCommand('site')}`;
+  return run(playbookCommand('site'), `add ${entries} to the inventory's picket_settings, and run`);
 }
 
 /** After a manual setup, it is unknown what starts the server, so the command only says when. */
@@ -42,59 +58,85 @@ export function recoverCommand(site: Site): string {
 }
 
 /** For a member that is to copy the tree anew. */
-export function setAsideRemedy(site: Site): string {
+export function setAsideRemedy(site: Site): Remedy {
   const command = boardCommand(site, 'set-aside');
   return site.installation === 'manual' || path.resolve(site.file) !== CONFIG_DEFAULT
-    ? `stop the server and run: ${command}`
-    : `run: sudo systemctl stop picket && ${command} && sudo systemctl start picket`;
+    ? run(command, 'stop the server and run')
+    : run(`sudo systemctl stop picket && ${command} && sudo systemctl start picket`);
 }
 
 /**
  * For a board whose data and server lines are not the ensemble's. The data is set aside. `site` has
  * the ensemble's kind of installation, and `own` is the board's.
  */
-export function rejoinRemedy(site: Site, isMember: boolean, own = site.installation): string {
+export function rejoinRemedy(site: Site, isMember: boolean, own = site.installation): Remedy {
   const setAside = boardCommand(site, 'set-aside');
   const leave = boardCommand(site, 'leave --local');
   const playbook = playbookCommand(isMember ? 'site' : 'reconfigure');
   switch (site.installation) {
     case 'init':
-      return `run: ${leave}; then ${joinSteps(site, isMember)}`;
+      return new Remedy(run(leave), joinRemedy(site, isMember).after('then '));
     case 'ansible':
-      return (
-        `run: ${own === 'init' ? leave : `sudo systemctl stop picket && ${setAside}`}; then, ` +
-        `with the board in the inventory, run: ${playbook}`
+      return new Remedy(
+        run(own === 'init' ? leave : `sudo systemctl stop picket && ${setAside}`),
+        run(playbook, 'then, with the board in the inventory, run'),
       );
     case 'manual':
-      return (
-        `put the current server lines into its configuration, stop the server and run: ` +
-        `${setAside}; then ${isMember ? 'start it' : 'add it: see docs/setups/reconfiguration.md'}`
+      return new Remedy(
+        run(
+          setAside,
+          'put the current server lines into its configuration, stop the server and run',
+        ),
+        `then ${isMember ? 'start it' : 'add it: see docs/setups/reconfiguration.md'}`,
       );
   }
 }
 
-export function newCardRemedy(site: Site): string {
-  const steps = {
-    init: `install Picket on a new one, do not start it, and ${joinSteps(site, true)}`,
-    ansible: `insert a new one, and run: ${playbookCommand('site')}`,
-    manual: 'see docs/operate/recovery.md, "Replacing a disk"',
-  };
-  return `if its card is dead, ${steps[site.installation]}`;
+/**
+ * For a member that does not run, and so cannot name its file. `site` is another member's, which
+ * cannot have the same file if it `sharesMachine`.
+ */
+export function offlineRemedy(
+  site: Site,
+  sid: number,
+  sharesMachine: boolean,
+  hasLeader = true,
+): Remedy {
+  if (site.isFromUp) {
+    const file = path.join(site.file, '../..', `${sid}`, path.basename(site.file));
+    return run(boardCommand({ file }, 'server'), 'start it');
+  }
+  if (sharesMachine) return run(picket('doctor FILE'), `with the zoo.cfg of server ${sid}, run`);
+  return new Remedy(
+    run(boardCommand(site, 'doctor'), 'check its power and network, and run there'),
+    // A new card could not copy the tree from anywhere.
+    ...(hasLeader ? [newCardRemedy(site).after('if its card is dead, ')] : []),
+  );
 }
 
-export function serverLinesRemedy(site: Site): string {
+export function serverLinesRemedy(site: Site): Remedy {
   return site.installation === 'ansible'
-    ? `run: ${playbookCommand('reconfigure')}`
-    : `use the same server.N lines everywhere, and then run: ${boardCommand(site, 'restart')}`;
+    ? run(playbookCommand('reconfigure'))
+    : run(boardCommand(site, 'restart'), 'use the same server.N lines everywhere, and then run');
 }
 
-export function upgradeRemedy(site: Site): string {
+export function upgradeRemedy(site: Site): Remedy {
   return site.installation === 'ansible'
-    ? `run: ${playbookCommand('upgrade')}`
-    : `install the new version on each board, and run there: ${boardCommand(site, 'restart')}`;
+    ? run(playbookCommand('upgrade'))
+    : run(boardCommand(site, 'restart'), 'install the new version on each board, and run there');
 }
 
-function joinSteps(site: Site, isMember: boolean): string {
+function newCardRemedy(site: Site): Remedy {
+  return {
+    init: joinRemedy(site, true).after('install Picket on a new one, do not start it, and '),
+    ansible: run(playbookCommand('site'), 'insert a new one, and run'),
+    manual: new Remedy('see docs/operate/recovery.md, "Replacing a disk"'),
+  }[site.installation];
+}
+
+function joinRemedy(site: Site, isMember: boolean): Remedy {
   const join = boardCommand(site, `join ${isMember ? '--replace ' : ''}HOST/SECRET`);
-  return `run on a member: sudo picket invite; then use its invitation on the board: ${join}`;
+  const command = boardCommand({ file: CONFIG_DEFAULT }, 'invite');
+  const invite: Step = { text: 'run', board: 'member', command };
+  return new Remedy(invite, run(join, 'then use its invitation on the board'));
 }

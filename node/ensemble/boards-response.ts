@@ -6,8 +6,10 @@
 import type { BrdsResponse, VotersView } from '../admin/words/boards.ts';
 import { pickBoardDetails } from '../core/boards/board-details.ts';
 import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts';
+import type { Advice } from '../core/boards/board-format.ts';
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../core/boards/board-report.ts';
 import type { CriticalDomain } from '../core/boards/domains.ts';
+import type { Step } from '../core/boards/remedy.ts';
 import { DATA_STATES, RESTART_OUTCOMES } from '../core/boards/self-care.ts';
 import { BRIDGE_STATES, parseRetained } from '../core/bridge-report.ts';
 import { replaceControlCharacters } from '../core/printable.ts';
@@ -241,8 +243,21 @@ function decodeWait({ waitsFor: text, obstacle, isFounding }: JsonObject): Parti
   return {
     waitsFor,
     isFounding: isOlder ? waitsFor.includes(AWAITING_ALL_SERVERS) : isFounding === true,
-    ...(reason && remedy && { obstacle: { reason, remedy } }),
+    ...(reason && remedy && { obstacle: { reason, remedy, ...decodeSteps(parts) } }),
   };
+}
+
+function decodeSteps({ steps }: JsonObject): Pick<Advice, 'steps'> {
+  const decoded = decodeList(steps, (step): Step => {
+    const { text, board: place, command } = fieldsOf(step);
+    const board = place === 'each' || place === 'member' ? place : decodeSid(place);
+    return {
+      text: textOf(text, REASON_MAX),
+      ...(board !== null && { board }),
+      ...(command !== undefined && { command: textOf(command, REASON_MAX) }),
+    };
+  });
+  return decoded.length === 0 ? {} : { steps: decoded };
 }
 
 /** Up to 0.5.0, only the texts name the servers. */
@@ -253,14 +268,20 @@ function decodeRefusals({ refusals, refusedSids }: JsonObject): Partial<BrdsResp
 }
 
 function decodeSite({ site }: JsonObject): Pick<BrdsResponse, 'site'> {
-  const { file, installation: name } = fieldsOf(site);
+  const { file, installation: name, isFromUp } = fieldsOf(site);
   const installation = (['init', 'ansible', 'manual'] as const).find((it) => it === name);
-  return installation ? { site: { file: decodeText(file), installation } } : {};
+  return installation
+    ? { site: { file: decodeText(file), installation, ...(isFromUp === true && { isFromUp }) } }
+    : {};
 }
 
 function decodeTree({ tree }: JsonObject): Pick<BrdsResponse, 'tree'> {
-  const [bytes, bytesMax] = ['bytes', 'bytesMax'].map((name) => integerOf(fieldsOf(tree)[name]));
-  return bytes && bytesMax ? { tree: { bytes, bytesMax } } : {};
+  const [bytes, bytesMax, copyBytesMax] = ['bytes', 'bytesMax', 'copyBytesMax'].map((name) =>
+    integerOf(fieldsOf(tree)[name]),
+  );
+  return bytes && bytesMax
+    ? { tree: { bytes, bytesMax, ...(copyBytesMax && { copyBytesMax }) } }
+    : {};
 }
 
 function decodeSettings(

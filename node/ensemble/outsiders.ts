@@ -2,10 +2,12 @@
  * Servers that answer at a member's address, but take no part in the ensemble: standalone ones,
  * those of another ensemble, and those that were started from an old image of their card.
  */
+
 import type { BrdsResponse } from '../admin/words/boards.ts';
 import { rejoinRemedy, type Site } from '../config/remedies.ts';
 import type { Advice } from '../core/boards/board-format.ts';
 import { isServingRole } from '../core/boards/board-report.ts';
+import { Remedy, renderRemedy } from '../core/boards/remedy.ts';
 import { OLD_COPY } from '../replica/start-decision.ts';
 import { explainNewcomer, isDeliberate } from '../runtime/data-advice.ts';
 import { isStandalone, serversOf, versionOf } from './reported-members.ts';
@@ -95,15 +97,15 @@ function explain(
   const there = `${hasLeader ? 'on' : 'restore the quorum first. Then, on'} that board,`;
   if (kind === 'stoppedOldCopy') {
     // The steps depend on its zoo.cfg, so that server knows them best.
-    const remedy = `${there} ${view.obstacle?.remedy ?? steps}`;
-    return { reason: `${board} has stopped serving, because its ${OLD_COPY}`, remedy };
+    const remedy = (view.obstacle ? Remedy.from(view.obstacle) : steps).after(`${there} `);
+    const reason = `${board} has stopped serving, because its ${OLD_COPY}`;
+    return { reason, ...renderRemedy(remedy) };
   }
   if (view.reconfigurable)
     return explainNewcomer(board, kind === 'servingOldCopy', hasLeader, steps);
   const reason = isStandalone(view)
     ? `${board} runs standalone, with its own tree: its zoo.cfg has no other server`
     : `${board} belongs to another ensemble`;
-  return site.installation === 'manual'
-    ? { reason, remedy: `on that board, write ${sid} into myid, ${steps}` }
-    : { reason, remedy: `${there} ${steps}` };
+  const first = site.installation === 'manual' ? `on that board, write ${sid} into myid,` : there;
+  return { reason, ...renderRemedy(steps.after(`${first} `)) };
 }

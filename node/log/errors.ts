@@ -1,6 +1,7 @@
 /** Storage errors. Each names the file, what was expected and the remedy. */
 
 import { errorCode } from '../core/system-error.ts';
+import { picket } from '../formats/picket-command.ts';
 import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
 import { detectFileSystem } from './file-system.ts';
 
@@ -22,7 +23,8 @@ export class VotersFileError extends StorageError {
     super(
       'VotersFileError',
       `${file} is damaged: it does not contain a valid list of the last known voters`,
-      'Copy the file from another board of the ensemble. If there is none, run picket members ' +
+      'Copy the file from another board of the ensemble. If there is none, ' +
+        `run ${picket('members')} ` +
         "--forget with this server's zoo.cfg",
     );
   }
@@ -33,7 +35,7 @@ export class RecoveryUnfinishedError extends StorageError {
     super(
       'RecoveryUnfinishedError',
       `a recovery from a lost majority has not finished: ${file} exists`,
-      "Run picket recover again with this server's zoo.cfg",
+      `Run ${picket('recover')} again with this server's zoo.cfg`,
     );
   }
 }
@@ -49,7 +51,8 @@ export class JournalDamagedError extends StorageError {
       'JournalDamagedError',
       `the journal is damaged: ${file} at byte ${offset}: expected ${expected}`,
       'This server must not vote with incomplete data. Move the journal and snapshots ' +
-        'directories away with picket set-aside, and start it again: it then copies everything ' +
+        `directories away with ${picket('set-aside')}, and start it again: ` +
+        'it then copies everything ' +
         'from the leader. For a standalone server, restore a backup instead',
     );
     this.file = file;
@@ -85,7 +88,7 @@ export class RepairUnfinishedError extends StorageError {
     super(
       'RepairUnfinishedError',
       `a repair of the damaged data in ${dataDir} was interrupted`,
-      'Start the server to continue it, or empty the server with picket set-aside',
+      `Start the server to continue it, or empty the server with ${picket('set-aside')}`,
     );
   }
 }

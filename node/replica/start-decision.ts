@@ -5,11 +5,13 @@
 
 import { buildQuorumVerifier, isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
-import { recoverCommand, rejoinRemedy } from '../config/remedies.ts';
+import { boardCommand, recoverCommand, rejoinRemedy, run } from '../config/remedies.ts';
+import { Remedy } from '../core/boards/remedy.ts';
 import type { StoredMembership } from '../core/zab/journal-record.ts';
 import { haveSameMembers } from '../core/zab/membership/configuration.ts';
 import { storedInForce } from '../core/zab/membership/configurations.ts';
 import { parseVoterList, type VoterList, voterListFromConfig } from '../core/zab/voter-list.ts';
+import { picket } from '../formats/picket-command.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { BOOTSTRAP_MARKER } from '../log/layout.ts';
 import type { SuccessorEnsemble } from './superseded-file.ts';
@@ -36,7 +38,7 @@ export interface Obstacle {
   /** The key in zoo.cfg that the reason is about. */
   readonly key: string;
   readonly reason: string;
-  readonly remedy: string;
+  readonly remedy: string | Remedy;
   /** The data is from before a change of members. */
   readonly isOldCopy?: boolean;
 }
@@ -125,8 +127,8 @@ export function explainSuccessor(config: PeerConfig, successor: SuccessorEnsembl
       "this server's data belongs to an ensemble that a recovery has replaced with " +
       `${ensembleId}, as reported by server ${reportedBy}`,
     remedy: listsThisServer
-      ? `to join it, run: ${recoverCommand(config)}`
-      : `to set the data aside and become a new member, ${rejoinRemedy(config, false)}`,
+      ? run(recoverCommand(config), 'to join it, run')
+      : rejoinRemedy(config, false).after('to set the data aside and become a new member, '),
   };
 }
 
@@ -151,7 +153,7 @@ function explainOldCopy(config: PeerConfig, successor: SuccessorEnsemble): Obsta
     reason:
       `this server's ${OLD_COPY}, from before the ensemble changed its members, as reported by ` +
       `server ${successor.reportedBy}`,
-    remedy: `to set it aside and rejoin, ${rejoinRemedy(config, successor.listsThisServer)}`,
+    remedy: rejoinRemedy(config, successor.listsThisServer).after('to set it aside and rejoin, '),
     isOldCopy: true,
   };
 }
@@ -161,9 +163,11 @@ function explainLeft({ file }: PeerConfig): Obstacle {
   return {
     key: 'dataDir',
     reason: 'this board has left its ensemble, whose clients would find an empty tree here',
-    remedy:
-      'run picket init to start a new ensemble, or picket join to join one; to run standalone, ' +
-      `delete the commented-out server lines from ${file}`,
+    remedy: new Remedy(
+      run(boardCommand({ file }, 'init'), 'to start a new ensemble, run'),
+      run(boardCommand({ file }, 'join HOST/SECRET'), 'to join one, run'),
+      `to run standalone, delete the commented-out server lines from ${file}`,
+    ),
   };
 }
 
@@ -176,11 +180,11 @@ function findMembershipConflict(config: PeerConfig, { members }: StartState): Ob
   const [cause, setting] = config.reconfigEnabled
     ? ['this server would run standalone', 'standaloneEnabled=false']
     : ['reconfigEnabled is false', 'reconfigEnabled=true'];
-  const forget = `picket members --forget ${shellQuote(config.file)}`;
+  const forget = picket(`members --forget ${shellQuote(config.file)}`);
   return {
     key: 'reconfigEnabled',
     reason: `a reconfiguration has replaced the members in ${config.file}, but ${cause}`,
-    remedy: `set ${setting}, or revert to the members in the file with: ${forget}`,
+    remedy: run(forget, `set ${setting}, or revert to the members in the file with`),
   };
 }
 
@@ -199,7 +203,7 @@ function findLostServerLines(config: PeerConfig, state: StartState): Obstacle | 
       reason: `${history}, but ${dynamicConfigFile ?? 'zoo.cfg'} lists only ${listed}`,
       remedy:
         `update ${dynamicConfigFile ?? 'zoo.cfg'} if it is outdated; if the other servers are ` +
-        'permanently lost, run picket recover',
+        `permanently lost, run ${picket('recover')}`,
     };
   }
   // A standalone server needs no myid, so new data that has one was prepared for a member.

@@ -4,16 +4,19 @@ import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { recoverCommand, type Site, setAsideRemedy } from '../config/remedies.ts';
 import type { Advice } from '../core/boards/board-format.ts';
+import { type EnsembleView, isServingRole } from '../core/boards/board-report.ts';
 import { formatServers } from '../core/boards/domains.ts';
+import { type Remedy, renderRemedy } from '../core/boards/remedy.ts';
 import type { ForeignServer } from '../core/zab/election/affiliations.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
+import { picket } from '../formats/picket-command.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 
 export function lostWritesAdvice(config: PeerConfig, afterZxid: string): string {
   const { dataDir, dataLogDir } = config;
   const logDir = dataLogDir === dataDir ? '' : ` --log-dir ${shellQuote(path.resolve(dataLogDir))}`;
-  const dumpCommand =
-    `picket log dump ${shellQuote(path.resolve(dataDir))}${logDir} --after ` + `${afterZxid}`;
+  const directories = `${shellQuote(path.resolve(dataDir))}${logDir}`;
+  const dumpCommand = picket(`log dump ${directories} --after ${afterZxid}`);
   const rejoinAdvice = `To rejoin without them, ${setAsideRemedy(config)}`;
   return `Its data is unchanged. To list the lost writes: ${dumpCommand} . ${rejoinAdvice}`;
 }
@@ -55,32 +58,40 @@ function explainRecovery({ sid, relation }: RivalServer, site: Site): Advice | n
       };
 }
 
+/** A server, and those that serve with it. */
+export function sideOf({ askedSid, boards }: EnsembleView): number[] {
+  return [askedSid, ...boards.filter(({ role }) => isServingRole(role)).map(({ sid }) => sid)];
+}
+
+/** `ownSids` serve on this side. The words do not depend on which side asks. */
 export function explainSplitBrain(
   ownId: string | undefined,
   rivals: readonly RivalServer[],
-  ownSid: number,
+  ownSids: readonly number[],
 ): Advice {
   const ids = [...new Set(rivals.map(({ ensembleId }) => ensembleId))].join(' and ');
-  const servers = formatServers(rivals.map(({ sid }) => sid));
+  const [ours, theirs] = [ownSids, rivals.map(({ sid }) => sid)].map((sids) =>
+    formatServers([...new Set(sids)].sort((a, b) => a - b)),
+  );
+  const reference = 'see docs/operate/recovery.md, "Split brain"';
   if (ids === ownId) {
+    const sides = [ours, theirs].sort().join(', and of ');
     return {
       reason:
-        `split brain: a copy of ensemble ${ownId} with other members (${servers}) also accepts ` +
-        'writes',
-      remedy:
-        'stop the side that was started from an old copy of its data, and see ' +
-        'docs/operate/recovery.md, "Split brain"',
+        `split brain: copies of ensemble ${ownId} with other members accept writes: ` +
+        `that of ${sides}`,
+      remedy: `stop the side that was started from an old copy of its data, and ${reference}`,
     };
   }
-  const related = rivals.find(({ relation }) => relation !== undefined);
-  const [own, other] = [`${ownId} (with server ${ownSid})`, `${ids} (with ${servers})`];
-  const replaced = related?.relation === 'successor' ? own : other;
-  const side = related === undefined ? 'one of them' : `${replaced}, which a recovery has replaced`;
+  const sides = [`${ownId} (with ${ours})`, `${ids} (with ${theirs})`].sort().join(' and ');
+  const { relation } = rivals.find((it) => it.relation !== undefined) ?? {};
+  const [replaced, id] = relation === 'successor' ? [ours, ownId] : [theirs, ids];
+  const side = relation
+    ? `${replaced}, because a recovery has replaced ${id}`
+    : 'all servers of one';
   return {
-    reason: `split brain: ensembles ${own} and ${other} can both accept writes`,
-    remedy:
-      `stop the servers of ${side}, and keep them stopped; then see docs/operate/recovery.md, ` +
-      '"Split brain"',
+    reason: `split brain: ensembles ${sides} can both accept writes`,
+    remedy: `stop ${side}, and keep that side stopped; then ${reference}`,
   };
 }
 
@@ -97,7 +108,7 @@ export function explainNewcomer(
   board: string,
   isOldCopy: boolean,
   hasQuorum: boolean,
-  steps: string,
+  steps: Remedy,
 ): Advice {
   const reason = isOldCopy
     ? `${board} serves an old copy of the ensemble on its own`
@@ -106,7 +117,8 @@ export function explainNewcomer(
     ? 'On'
     : 'If they are no quorum, or the new ensemble is intended, see docs/operate/joining.md, ' +
       '"A new card or an old image". Once they have a leader, on';
-  return { reason, remedy: `keep the data of the other members. ${when} that board, ${steps}` };
+  const remedy = steps.after(`keep the data of the other members. ${when} that board, `);
+  return { reason, ...renderRemedy(remedy) };
 }
 
 /** For the only member of an ensemble, which cannot tell whether it is such a newcomer. */

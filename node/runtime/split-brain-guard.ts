@@ -27,7 +27,7 @@ import {
 import { writeStateFileSync } from '../replica/state-file.ts';
 import { formatSupersededFile, type SuccessorEnsemble } from '../replica/superseded-file.ts';
 import type { BoardReports } from './board/board-reports.ts';
-import { explainSplitBrain, type RivalServer } from './data-advice.ts';
+import { explainSplitBrain, type RivalServer, sideOf } from './data-advice.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
 import { ForkWatch } from './fork-watch.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
@@ -200,9 +200,7 @@ export class SplitBrainGuard {
     const { rivals } = this;
     if (rivals.length === 0 || this.hasLogged) return;
     this.hasLogged = true;
-    log.error(
-      formatObstacle(explainSplitBrain(zab.ensembleId?.id, rivals, this.options.config.sid)),
-    );
+    log.error(formatObstacle(explainSplitBrain(zab.ensembleId?.id, rivals, sideOf(boards.view()))));
   }
 
   private probe(sids: readonly number[]): void {

@@ -9,7 +9,9 @@ import os from 'node:os';
 import path from 'node:path';
 import type { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { configText, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
+import { renderRemedy } from '../../core/boards/remedy.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
+import { defaultTreeBytes } from '../../core/memory-budget.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import { isFreshRestore } from '../../core/zab/identity.ts';
@@ -143,10 +145,20 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
         ...(waitsFor !== null && {
           waitsFor,
           isFounding: runtime.peer.assumesFirstStart,
-          ...(obstacle && { obstacle: { reason: obstacle.reason, remedy: obstacle.remedy } }),
+          ...(obstacle && {
+            obstacle: { reason: obstacle.reason, ...renderRemedy(obstacle.remedy) },
+          }),
         }),
-        site: { file: path.resolve(config.file), installation: config.installation },
-        tree: { bytes: replica.tree.memoryBytes, bytesMax: config.treeBytesMax },
+        site: {
+          file: path.resolve(config.file),
+          installation: config.installation,
+          ...(config.isFromUp && { isFromUp: config.isFromUp }),
+        },
+        tree: {
+          bytes: replica.tree.memoryBytes,
+          bytesMax: config.treeBytesMax,
+          copyBytesMax: defaultTreeBytes(config.memoryBytes),
+        },
         ...(refusals.length === 0 ? {} : { refusals, refusedSids }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
         ...(keyTestedSids && { keyTestedSids }),

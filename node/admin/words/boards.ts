@@ -40,7 +40,12 @@ export interface BoardsView extends EnsembleView {
   /** Which commands work on this server's board. Absent up to version 0.5.0, like `tree`. */
   readonly site?: Site;
   /** The tree's memory, and this server's limit for it. */
-  readonly tree?: { readonly bytes: number; readonly bytesMax: number };
+  readonly tree?: {
+    readonly bytes: number;
+    readonly bytesMax: number;
+    /** The largest tree that this board's memory can copy. Absent up to version 0.6.0. */
+    readonly copyBytesMax?: number;
+  };
   /** The servers that `refusals` is about. */
   readonly refusedSids?: readonly number[];
   /** Why this server's TLS or SASL handshakes with other servers fail; absent if none do. */

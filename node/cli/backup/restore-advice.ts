@@ -7,6 +7,7 @@ import { boardCommand } from '../../config/remedies.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
+import type { CommandWords } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { hasData } from '../recover/decision.ts';
 import type { KnownMembers, Responses, Survivor } from '../recover/survey.ts';
@@ -78,19 +79,20 @@ export class RestoreAdvice {
   }
 
   /** A board that has lost its data may not find the source in its outdated zoo.cfg. */
-  private joinWords(id: string | null, sid: number): string {
+  private joinWords(id: string | null, sid: number): CommandWords {
     const { installation, clientPort, secureClientPort } = this.config;
     const line = this.known.servers.find((it) => it.sid === sid);
     const address =
       line &&
       (clientPort === 0 ? { ...line, port: secureClientPort } : clientAddressOf(line, clientPort));
-    return [
-      `restore --manage-services --join ${id}`,
+    const options = [
+      `--manage-services --join ${id}`,
       ...(installation === 'init' && address
         ? [`--server ${shellQuote(formatHostPort(address))}`]
         : []),
       '--yes',
-    ].join(' ');
+    ];
+    return `restore ${options.join(' ')}`;
   }
 
   private get recoverCommand(): string {

@@ -2,6 +2,7 @@
  * `picket restore BACKUP`: verifies and shows a backup, then makes it the data of this board's
  * stopped server. The previous data is kept, as with `picket set-aside`.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -25,6 +26,7 @@ import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { isEnsembleIdText } from '../../core/zab/identity.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { makeDirectory } from '../../log/data-dir.ts';
 import { StorageError } from '../../log/errors.ts';
@@ -68,8 +70,7 @@ export interface RestoreOptions extends ManagedOptions {
   readonly yes: boolean;
 }
 
-const NAME_A_BACKUP =
-  'Name a backup file. To convert a data directory of ZooKeeper, use picket import';
+const NAME_A_BACKUP = `Name a backup file. To convert a data directory of ZooKeeper, use ${picket('import')}`;
 
 const NO_FORMER_DATA = `
 This board has no data from after the backup. If the ensemble has been restored or recovered since
@@ -213,7 +214,7 @@ function describeNextSteps(config: PeerConfig, tree: DataTree): string[] {
     'Clients may still believe that they hold locks. Stop the clients, or wait until all servers',
     `have been down for ${Math.ceil(timeoutMs / 1000)} s, the longest session timeout.`,
     config.mode === 'standalone'
-      ? 'Then start the server, or make it an ensemble with picket init.'
+      ? `Then start the server, or make it an ensemble with ${picket('init')}.`
       : 'Restore the same file on every other board before you start any server.',
   ];
 }

@@ -6,6 +6,7 @@ import type { DataTree } from '../../core/tree/data-tree.ts';
 import { verifierOf } from '../../core/zab/membership/configuration.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 import { explainUnchecked, probeNamedPort } from '../../ensemble/probe-port.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   ImportUnfinishedError,
@@ -44,7 +45,8 @@ export function checkDirectories(config: PeerConfig): void {
   if (linked !== undefined) {
     const problem = `${linked} is a link or a mount point, which a restore cannot replace`;
     const remedy =
-      'Run picket set-aside, then remove the link or unmount the disk. To keep using that disk, ' +
+      `Run ${picket('set-aside')}, then remove the link or unmount the disk. ` +
+      'To keep using that disk, ' +
       'point dataDir or dataLogDir at it';
     throw new CommandError(problem, ExitCode.dataDir, remedy);
   }
@@ -112,7 +114,7 @@ async function checkOtherServers(
       `${state}, and restoring one member could lose acknowledged writes`,
       ExitCode.rejected,
       'To restore the whole ensemble, stop all servers first, or pass --manage-services. To ' +
-        'repair only this server, run picket set-aside and start it',
+        `repair only this server, run ${picket('set-aside')} and start it`,
     );
   }
   const unchecked = servers.flatMap(({ sid }, index): [number, LookupError][] => {

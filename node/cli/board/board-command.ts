@@ -15,6 +15,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { notify, runCommand } from '../../management/command/report.ts';
 import { clearBoardFaults, type Fault } from '../../runtime/board/fault-store.ts';
@@ -63,7 +64,7 @@ function loadDefaultConfig(): PeerConfig | undefined {
     return loadConfigFile(CONFIG_DEFAULT).config;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    const remedy = process.getuid?.() === 0 ? 'see picket check' : 'run this with sudo';
+    const remedy = process.getuid?.() === 0 ? `see ${picket('check')}` : 'run this with sudo';
     notify('board', `using the default fault rules, not those in ${CONFIG_DEFAULT}; ${remedy}`);
     return undefined;
   }

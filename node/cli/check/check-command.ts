@@ -26,7 +26,6 @@ import {
 } from '../../management/checks/member-findings.ts';
 import { checkPortNumbers, probePorts } from '../../management/checks/port-findings.ts';
 import { checkStores } from '../../management/checks/store-findings.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
 import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
@@ -69,7 +68,7 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
       stream.write(`${formatFinding(finding)}\n`);
     }
     const summary = valid && readResult !== undefined ? await summaryLines(readResult) : [];
-    if (open !== undefined) summary.push(...exposureLines(open).map(withPicketInvocation));
+    if (open !== undefined) summary.push(...exposureLines(open));
     for (const line of summary) process.stdout.write(`${printable(line)}\n`);
   }
   return valid ? ExitCode.ok : ExitCode.invalidInvocation;
@@ -127,7 +126,7 @@ function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): 
     severity,
     key: problem.key,
     ...problem.id,
-    text: withPicketInvocation(formatProblem(problem)),
+    text: formatProblem(problem),
   };
 }
 

@@ -5,6 +5,7 @@ import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { Findings, Settings } from '../../config/settings.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { adoptSharedKeys } from '../setup/shared-keys.ts';
 
@@ -78,12 +79,13 @@ export function checkKey(
   }
   for (const [keys, page, heading, applies] of PROCEDURES) {
     if (!keys.test(key) || applies?.(config) === false) continue;
-    const command = heading === 'Changing the members' ? 'use picket join, leave or members; ' : '';
+    const command =
+      heading === 'Changing the members' ? `use ${picket('join')}, leave or members; ` : '';
     throw new CommandError(`${key} needs a procedure: ${command}see docs/${page}, "${heading}"`);
   }
   if (isRemoval || !hasTrait(key, 'secret')) return;
   const remedy = key.startsWith('SASL')
-    ? 'use picket user add, and name that user in superUser'
+    ? `use ${picket('user add')}, and name that user in superUser`
     : `give ${key}Path=- instead, and type the password`;
   throw new CommandError(`${key}: other users can read a command line and zoo.cfg; ${remedy}`);
 }

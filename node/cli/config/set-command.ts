@@ -1,4 +1,5 @@
 /** `picket config set` and `unset`: change this board's zoo.cfg, and restart safely if needed. */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -11,6 +12,7 @@ import { decodeText } from '../../config/text-file.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { statOf } from '../../formats/optional-files.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
 import { setLines, writeEdit } from '../../management/board/config-editor.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
@@ -133,7 +135,8 @@ function parseValues(board: LocalBoard, action: 'set' | 'unset', words: readonly
     const key = keyOf(written);
     checkKey(key, text === undefined, read);
     let value = text?.trim() ?? null;
-    if (value === '') throw new CommandError(`${key} has no value; use picket config unset ${key}`);
+    if (value === '')
+      throw new CommandError(`${key} has no value; use ${picket('config unset')} ${key}`);
     if (value !== null && /\p{Cc}/u.test(value))
       throw new CommandError(`${key}: the value has a line break or a control character`);
     // The server has another working directory.

@@ -14,7 +14,8 @@ import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
+import { setInvocation } from '../../formats/picket-command.ts';
+import { absoluteInvocation } from '../../management/command/invocation.ts';
 import { MAIN_FILE } from '../../management/package-files.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
@@ -44,6 +45,7 @@ const NO_RESTART_CODES: ReadonlySet<number> = new Set([
 
 /** Resolves to the exit code when the host agent has stopped. */
 export async function runHost(file: string, { watch }: HostCommandOptions): Promise<number> {
+  setInvocation(absoluteInvocation());
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
   keepHeapMinimal();
@@ -77,7 +79,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     return ExitCode.ok;
   } catch (error) {
     const message = errorMessage(error);
-    for (const line of withPicketInvocation(message).split('\n')) log.error(line);
+    for (const line of message.split('\n')) log.error(line);
     const exitCode = error instanceof HostLockedError ? ExitCode.dataDirInUse : exitCodeOf(error);
     await reportFailedStart(manager, exitCode, error);
     return exitCode;

@@ -6,10 +6,11 @@ import { formatMissingKeys } from '../../config/jvm/flag-warnings.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Cancel } from '../../core/clock.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { setInvocation } from '../../formats/picket-command.ts';
 import { directoryBytes } from '../../log/file-system.ts';
 import { largeRecordBytes } from '../../log/journal/journal.ts';
 import { type DataDirs, snapshotDirectoryOf } from '../../log/layout.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
+import { absoluteInvocation } from '../../management/command/invocation.ts';
 import { packageVersion } from '../../management/package-files.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
@@ -22,6 +23,7 @@ import { keepHeapSmall } from './small-heap.ts';
 
 /** Resolves to the exit code when the server has stopped. */
 export async function runServer(file: string): Promise<number> {
+  setInvocation(absoluteInvocation());
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
   let stopSizingHeap: Cancel | undefined;
@@ -35,7 +37,7 @@ export async function runServer(file: string): Promise<number> {
     if (note !== undefined) log.info(note);
     return await serve(config, log, packageVersion(), systemClock, manager);
   } catch (error) {
-    for (const line of withPicketInvocation(errorMessage(error)).split('\n')) log.error(line);
+    for (const line of errorMessage(error).split('\n')) log.error(line);
     if (error instanceof ConfigError) for (const warning of error.warnings) log.warn(warning);
     const exitCode = exitCodeOf(error);
     if (exitCode === ExitCode.unexpected && error instanceof Error) log.error(String(error.stack));

@@ -11,6 +11,7 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { type Finding, type Findings, finding } from '../../core/boards/finding.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { accessErrorCode, isOwnFolder, listAncestors } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
@@ -73,7 +74,7 @@ export function* accessFindings({ config, user, unit }: LocalServer): Findings {
   }
   const denial = (action: string, remedy: string): Finding => {
     const text = `permission denied: the server's user ${user.name} cannot ${action}`;
-    const hint = 'if the server runs as another user, run picket doctor with sudo. Otherwise: ';
+    const hint = `if the server runs as another user, run ${picket('doctor')} with sudo. Otherwise: `;
     const mayBeOtherUser = user.isGuessed && process.getuid?.() !== 0;
     return finding('error', 'permissions', text, mayBeOtherUser ? hint + remedy : remedy);
   };

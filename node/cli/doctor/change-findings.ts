@@ -1,4 +1,5 @@
 /** Finds files that have changed since the server read them. */
+
 import path from 'node:path';
 import { boardCommand } from '../../config/remedies.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';

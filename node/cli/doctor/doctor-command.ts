@@ -3,7 +3,6 @@
  * prints findings with remedies. It must never disturb a serving ensemble or change its files.
  */
 import process from 'node:process';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
 import { notify, runCommand } from '../../management/command/report.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { bundleFileName, writeBundle } from './bundle.ts';
@@ -25,10 +24,7 @@ export function runDoctor(file: string, options: DoctorOptions): Promise<number>
   return runCommand('doctor', async () => {
     const archive = options.bundle === undefined ? undefined : bundleFileName(options.bundle);
     const examination = await examine(file, options);
-    const findings = examination.report.findings.map(({ remedy, ...it }) => {
-      return remedy === undefined ? it : { ...it, remedy: withPicketInvocation(remedy) };
-    });
-    const report = { ...examination.report, findings };
+    const { report } = examination;
     const text = options.json ? JSON.stringify(report, null, 2) : reportLines(report).join('\n');
     try {
       // Write the archive first: the process exits if a reader such as `head` closes stdout.
@@ -39,6 +35,6 @@ export function runDoctor(file: string, options: DoctorOptions): Promise<number>
     if (archive !== undefined) {
       notify('doctor', `wrote ${archive}. It contains host names; review it before you share it.`);
     }
-    return findings[0]?.severity === 'error' ? ExitCode.problemFound : ExitCode.ok;
+    return report.findings[0]?.severity === 'error' ? ExitCode.problemFound : ExitCode.ok;
   }).finally(() => setTimeout(() => process.exit(), EXIT_DELAY_MS).unref());
 }

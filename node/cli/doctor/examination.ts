@@ -159,12 +159,16 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   findings.push(...clockFindings(local, survey, hasBadCertificate && usesCertificates));
   const skipped = findReasonToSkip(findings, local, survey);
   const flush = skipped === undefined ? await testFlushes(config) : { skipped };
+  // One side of a split brain must stay stopped, so no finding may advise a start.
+  const isSplit = findings.some(({ code }) => code === 'split-brain');
+  const isAdvisable = ({ code }: Finding): boolean =>
+    !isSplit || !['not-running', 'peer-down', 'peer-unreachable'].includes(code);
   const report = {
     ...about,
     sid: local.sid,
     isRunning: local.isRunning,
     user: local.user?.name ?? null,
-    findings: rankFindings([...findings, ...flushFindings(flush, config)]),
+    findings: rankFindings([...findings.filter(isAdvisable), ...flushFindings(flush, config)]),
     servers: summarizeServers(local, { ...survey, members: wholeSurvey.members }),
     heartbeat: survey.views.get(local.sid ?? -1)?.heartbeat,
     flush,

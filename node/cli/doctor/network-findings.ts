@@ -3,13 +3,14 @@
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
-import { newCardRemedy } from '../../config/remedies.ts';
+import { offlineRemedy } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
 import { isStandalone } from '../../ensemble/reported-members.ts';
+import { picket } from '../../formats/picket-command.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import {
   boardOf,
@@ -23,9 +24,9 @@ import { isLoopback } from '../../net/names.ts';
 
 const CLONE_REMEDY =
   "write that board's own id into its myid file. If its card is a clone, also run " +
-  'picket set-aside there';
+  `${picket('set-aside')} there`;
 const NAME_REMEDY = 'correct /etc/hosts, DNS or the server.N lines';
-const RUN_DOCTOR_THERE = 'run picket doctor on that board';
+const RUN_DOCTOR_THERE = `run ${picket('doctor')} on that board`;
 /** The payload of a full TCP segment on Ethernet. */
 const SEGMENT_BYTES = 1448;
 
@@ -84,7 +85,7 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
       `server.${localMember.sid} (${localMember.host})`;
     const remedy =
       `write ${localMember.sid} into ${local.config.dataDir}/myid. If the disk is a clone, ` +
-      'also run picket set-aside. If it belongs in another board, put it back';
+      `also run ${picket('set-aside')}. If it belongs in another board, put it back`;
     yield finding('error', 'wrong-id', text, remedy);
   }
   for (const { sid, host, contact, addresses, ports } of members) {
@@ -188,7 +189,8 @@ function* peerPortFindings(member: Member, survey: Survey, local: LocalServer): 
   const role = board?.role ?? null;
   // The role `looking` does not count: a stopped server is still listed with it for some seconds.
   const isAlive = isSelf || hasResponded(contact) || isServingRole(role);
-  const newCard = survey.leaderView ? `; ${newCardRemedy(local.config)}` : '';
+  const sharesMachine = host === survey.members.find((it) => it.sid === local.sid)?.host;
+  const offline = offlineRemedy(local.config, sid, sharesMachine, survey.leaderView !== undefined);
   const lastReport = board?.reason ? `; its last report: ${board.reason}` : '';
   const closed = (['election', 'quorum'] as const).filter((name) => ports[name] !== 'open');
   const closedPortsText = closed
@@ -204,11 +206,11 @@ function* peerPortFindings(member: Member, survey: Survey, local: LocalServer): 
     yield finding('error', 'peer-absent', text, RUN_DOCTOR_THERE);
   } else if (!isAlive && isSilent(member)) {
     const text = `${server} is unreachable: none of its ports answers${lastReport}`;
-    const remedy = 'check that the board has power and a network link, its address, and firewalls';
-    yield finding('error', 'peer-unreachable', text, remedy + newCard);
+    const remedy = offline.after('check its address and the firewalls, ');
+    yield finding('error', 'peer-unreachable', text, remedy);
   } else if (!isAlive && isRefused && closed.length > 1) {
     const text = `${server} is not running: its board is up, but its ports are closed${lastReport}`;
-    yield finding('error', 'peer-down', text, RUN_DOCTOR_THERE + newCard);
+    yield finding('error', 'peer-down', text, offline);
   } else if (!isAlive && isRefused) {
     const text =
       `${server} refuses connections to its ${closedPortsText}, but not to its other port: ` +

@@ -8,6 +8,7 @@ import { type Findings, finding } from '../../core/boards/finding.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { softwareOf } from '../../ensemble/query-server.ts';
 import { attempt, readOrEmpty } from '../../formats/optional-files.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
 import { wasNeverSetUp } from '../../management/board/new-card.ts';
@@ -87,7 +88,8 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
       ],
       refused: [
         `refuses connections to ${at}${listens}`,
-        'wait if it is loading its data. After a change, run picket restart. Check the firewall',
+        `wait if it is loading its data. After a change, run ${picket('restart')}. ` +
+          'Check the firewall',
       ],
       silent: [`${at}, is blocked`, 'allow that port in the firewall'],
     }[own.port];
@@ -105,7 +107,7 @@ function* stoppedFindings(local: LocalServer, survey: Survey): Findings {
   const subject = sid === null ? 'the server on this board' : `server ${sid}, on this board,`;
   const start =
     unit === undefined
-      ? `start it: picket server ${shellQuote(config.file)}`
+      ? `start it: ${picket('server')} ${shellQuote(config.file)}`
       : 'read journalctl -u picket, then start it: sudo systemctl start picket';
   const userHint =
     user?.isGuessed && user.uid === 0

@@ -13,6 +13,7 @@ import { isApacheLog, isApacheSnapshot, stripVersionDirectory } from '../../apac
 import { loadConfigFile } from '../../config/load-config.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { statOf } from '../../formats/optional-files.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { findDeviceNumber } from '../../log/file-system.ts';
 import { END_MARK_NAME } from '../../log/journal/end-mark.ts';
@@ -193,8 +194,8 @@ function refuseApacheDirectory(directory: string): void {
     if (name === undefined) continue;
     throw new NotPicketDataError(
       `${directory} contains Apache ZooKeeper files, not a Picket journal`,
-      `Specify one file, as in: picket log verify ${shellQuote(path.join(folder, name))}. ` +
-        'To check all of them without changing any: picket import ' +
+      `Specify one file, as in: ${picket('log verify')} ${shellQuote(path.join(folder, name))}. ` +
+        `To check all of them without changing any: ${picket('import')} ` +
         `${shellQuote(baseDirectory)} --to NEW-DIRECTORY`,
     );
   }

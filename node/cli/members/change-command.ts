@@ -15,9 +15,9 @@ import { MembershipProblem, parseMembership } from '../../core/zab/membership/pa
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
 import { notify } from '../../management/command/report.ts';
 import { isReadable } from '../../management/connection/client-logins.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
@@ -170,7 +170,7 @@ async function checkPermission(client: Client, site: Site | undefined): Promise<
       const remedy =
         installation === 'ansible'
           ? INVENTORY_REMEDY
-          : 'set reconfigEnabled=true on every server, and run picket restart there';
+          : `set reconfigEnabled=true on every server, and run ${picket('restart')} there`;
       throw new CommandError(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
     }
     if (!isError(error, 'NoAuth')) throw error;
@@ -205,7 +205,7 @@ function remedyForNewBoard(site: Site): string | undefined {
   if (site.installation === 'manual') return undefined;
   const remedy =
     site.installation === 'init' ? `run: ${boardCommand(site, 'invite')}` : INVENTORY_REMEDY;
-  return withPicketInvocation(`to set up and add a new board, ${remedy}`);
+  return `to set up and add a new board, ${remedy}`;
 }
 
 /** Failure domains are declared only in zoo.cfg, not in the dynamic configuration. */

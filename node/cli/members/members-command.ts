@@ -4,6 +4,7 @@
  * servers store them. After a dynamic reconfiguration, the command shows or clears the member list
  * in the journal instead.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -14,6 +15,7 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { explainUnchecked } from '../../ensemble/probe-port.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { VotersFileError } from '../../log/errors.ts';
 import { VOTERS_FILE_NAME } from '../../log/layout.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
@@ -100,7 +102,8 @@ function describeVoters(config: PeerConfig, lists: readonly VoterList[]): string
     ...head,
     '',
     'The server waits for a majority of each list. If zoo.cfg is out of date, correct it.',
-    'If too many of the other servers are permanently lost, run picket recover to forget them.',
+    'If too many of the other servers are permanently lost, ' +
+      `run ${picket('recover')} to forget them.`,
     ...DATA_LOSS_WARNING,
   ];
 }

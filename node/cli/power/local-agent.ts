@@ -1,4 +1,5 @@
 /** Sends a command to the local host agent and relays its progress until it completes. */
+
 import net from 'node:net';
 import path from 'node:path';
 import {
@@ -11,6 +12,7 @@ import {
 } from '../../../firmware-host/host/power/protocol.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { POWER_SOCKET } from '../../log/layout.ts';
 import { PermissionDeniedError } from '../../management/connection/own-config.ts';
@@ -49,7 +51,7 @@ function explainConnectError(code: string, { dataDir, file }: AgentLocation): Er
   const socket = path.join(dataDir, POWER_SOCKET);
   if (code === 'EACCES') return new PermissionDeniedError(socket);
   if (code === 'ENOENT' || code === 'ECONNREFUSED') {
-    const command = `picket host ${shellQuote(file)}`;
+    const command = `${picket('host')} ${shellQuote(file)}`;
     const remedy = `start its service, or run as the server's user: ${command}`;
     return new Error(`no host agent is listening on ${socket}; ${remedy}`);
   }

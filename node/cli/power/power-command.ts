@@ -19,8 +19,8 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { resolveBoardName } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
 import { formatNotice } from '../../management/command/report.ts';
 import { loadLocalConfig, PermissionDeniedError } from '../../management/connection/own-config.ts';
 import { readMembersInForce } from '../../offline/picket-data.ts';
@@ -68,7 +68,7 @@ export async function runPower(
   { print, printError } = STDIO_PRINTER,
 ): Promise<number> {
   const fail = (message: string, code: ExitCode): number => {
-    printError(`${formatNotice('power', withPicketInvocation(message).split('\n'))}\n`);
+    printError(`${formatNotice('power', message.split('\n'))}\n`);
     return code;
   };
   let config: PeerConfig;
@@ -98,9 +98,7 @@ export async function runPower(
     { servers, file: config.file },
     board === undefined,
   );
-  const text = options.json
-    ? JSON.stringify(outcome, null, 2)
-    : withPicketInvocation(lines.join('\n'));
+  const text = options.json ? JSON.stringify(outcome, null, 2) : lines.join('\n');
   print(`${text}\n`);
   return EXIT_CODES[outcome.end];
 }
@@ -195,12 +193,7 @@ export function formatOverrideCommand(
   number: number,
   { configFile, isSudo }: Invocation,
 ): string {
-  const args = [
-    isSudo ? 'sudo picket power' : 'picket power',
-    action,
-    sid,
-    `--for ${forMs / 1000}s`,
-  ];
+  const args = [picket('power', isSudo), action, sid, `--for ${forMs / 1000}s`];
   if (isNow) args.push('--now');
   if (configFile !== undefined) args.push(`--config ${shellQuote(configFile)}`);
   return `${args.join(' ')} --anyway ${number}`;

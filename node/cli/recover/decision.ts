@@ -25,6 +25,7 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid } from '../../core/zxid.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { isSameAddress } from '../../management/board/addresses.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
 import type { KnownMembers, Responses, Survivor } from './survey.ts';
@@ -104,7 +105,7 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const restored = all.filter((it) => it.isRestored).map(({ sid }) => sid);
   if (restored.length > 0 && all.some((it) => it.ensembleId !== null)) {
     const servers = formatServers(restored);
-    const remedy = `Restore it on the others too, or run picket set-aside on ${servers} and retry`;
+    const remedy = `Restore it on the others too, or run ${picket('set-aside')} on ${servers} and retry`;
     return refuse(`a backup was restored only on ${servers}`, remedy);
   }
 
@@ -119,7 +120,8 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     return { kind: 'done', members: own.recovery.members };
   const voters = peers.filter((it) => it.hasVote).map(({ sid }) => sid);
   if (lists.every((list) => isQuorum(list, voters))) {
-    const remedy = `Start ${formatServers(voters)}, and see picket status if no leader is elected`;
+    const remedy =
+      `Start ${formatServers(voters)}, ` + `and see ${picket('status')} if no leader is elected`;
     return refuse(
       'the servers with data are enough for a quorum',
       `${NOTHING_TO_RECOVER}. ${remedy}`,
@@ -263,7 +265,7 @@ function refuseIfIncomparable(
   const [mismatched] = foreign.length > 0 || !isMixed ? foreign : identified;
   if (mismatched === undefined) return null;
   const problem = `the data is from different ensembles: server ${mismatched.sid} has the id`;
-  const remedy = 'Run picket set-aside on the servers whose data is misplaced or outdated';
+  const remedy = `Run ${picket('set-aside')} on the servers whose data is misplaced or outdated`;
   return refuse(`${problem} ${mismatched.ensembleId}`, remedy);
 }
 
@@ -339,14 +341,15 @@ export function planJoin(
   const isSurvivor = isPending && previousIds.includes(own.ensembleId ?? '');
   if (!isOwnLine && !isSurvivor && isReconfiguration(configuration.configVersion)) {
     const remedy =
-      'To add this board under a new id, run picket leave --local, and then picket join. If that ' +
+      `To add this board under a new id, run ${picket('leave --local')}, ` +
+      `and then ${picket('join')}. If that ` +
       `is this board's address, put it into the line server.${own.sid} of zoo.cfg`;
     const address = `${listed.host}:${listed.quorumPort}:${listed.electionPort}`;
     return refuse(`the id ${own.sid} now belongs to the server at ${address}`, remedy);
   }
   const [source = -1] = founders;
   if (isPending && !sids.includes(source)) {
-    const restart = `run picket set-aside on ${formatServers(sids)} and begin again`;
+    const restart = `run ${picket('set-aside')} on ${formatServers(sids)} and begin again`;
     const remedy = `Start it. If it is lost too, ${restart}`;
     return refuse(`server ${source} has the recovered data, but does not answer`, remedy);
   }

@@ -5,6 +5,7 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { findServer, type Membership } from '../../core/zab/membership/configuration.ts';
 import { parseVoterList } from '../../core/zab/voter-list.ts';
 import { formatZxid } from '../../core/zxid.ts';
+import { picket } from '../../formats/picket-command.ts';
 import type { FileEdit } from '../../management/board/config-editor.ts';
 import { formatTable } from '../common/table-lines.ts';
 import { describeEdit } from './config-edit.ts';
@@ -109,15 +110,15 @@ export function nextStepLines(
   const growth =
     observer === undefined
       ? addBoards
-      : `Add voters, as with picket members promote ${observer.sid}`;
+      : `Add voters, as with ${picket('members promote')} ${observer.sid}`;
   const steps = [
     ...(managesServices ? [] : ['Start this server.']),
     ...names.map((name) =>
       managesServices
-        ? `Run picket recover --manage-services on the board of ${name}.`
-        : `Stop ${name}, run picket recover on its board, and start it.`,
+        ? `Run ${picket('recover --manage-services')} on the board of ${name}.`
+        : `Stop ${name}, run ${picket('recover')} on its board, and start it.`,
     ),
-    'Check the result with picket status.',
+    `Check the result with ${picket('status')}.`,
     ...(voters.length < 3 ? [`The ensemble tolerates no failure yet. ${growth}`] : []),
   ];
   return ['Next steps:', ...steps.map((step, index) => `  ${index + 1}. ${step}`)];

@@ -18,6 +18,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { ENSEMBLE_ID_DIGITS } from '../../core/zab/identity.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { explainUnchecked } from '../../ensemble/probe-port.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import { DataDirLockedError, StorageError } from '../../log/errors.ts';
 import { checkJournalHeads } from '../../log/journal/journal-reader.ts';
@@ -154,7 +155,7 @@ async function manage(
   };
   if (await poll(START_TIMEOUT_MS, responds)) return ExitCode.ok;
   const problem = 'this server is recovered, but does not respond';
-  throw new CommandError(problem, ExitCode.unreachable, 'Run picket doctor');
+  throw new CommandError(problem, ExitCode.unreachable, `Run ${picket('doctor')}`);
 }
 
 /** Lets a superseded server vote again, unless the ensemble that replaced it still runs. */
@@ -171,7 +172,9 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
     (it) => it.ensembleId === successor.ensembleId && !it.isOldCopy,
   );
   if (running !== undefined && successor.isOldCopy)
-    return refuse(`server ${running.sid} still has newer data. Run picket status on its board.`);
+    return refuse(
+      `server ${running.sid} still has newer data. Run ${picket('status')} on its board.`,
+    );
   if (running !== undefined) {
     const remedy = 'See docs/operate/recovery.md, "Undoing a recovery"';
     return refuse(`server ${running.sid} still runs the recovered ensemble. ${remedy}.`);

@@ -1,6 +1,8 @@
 /** `picket restart`: restarts this board's services when that is safe. */
+
 import process from 'node:process';
 import { boardCommand } from '../../config/remedies.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
 import { describeReplacement, wasNeverSetUp } from '../../management/board/new-card.ts';
 import { describeUnfinished } from '../../management/board/undo-file.ts';
@@ -26,7 +28,7 @@ export function runRestart(file: string, options: RestartOptions): Promise<numbe
     if (unfinished !== undefined) warn(unfinished);
     if ((await safeRestart(board, options)) === 'noLeader') {
       const problem = 'the server has restarted, but the ensemble still has no leader';
-      throw new CommandError(problem, ExitCode.noQuorum, 'Run picket status');
+      throw new CommandError(problem, ExitCode.noQuorum, `Run ${picket('status')}`);
     }
     print(`The server is serving, with Picket ${packageVersion()}.`);
     return ExitCode.ok;

@@ -1,4 +1,5 @@
 /** The inviter's checks of the ensemble and of a joining board, and the choice of its id. */
+
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { loadConfigFile, readConfigText } from '../../config/load-config.ts';
@@ -14,13 +15,14 @@ import {
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { picket } from '../../formats/picket-command.ts';
 import {
   isSameAddress,
   RENAME_REMEDY,
   requireOpenPorts,
   resolve,
 } from '../../management/board/addresses.ts';
-import { LEAVE_REMEDY, type LocalBoard, SUPER_DIGEST } from '../../management/board/local-board.ts';
+import { type LocalBoard, leaveRemedy, SUPER_DIGEST } from '../../management/board/local-board.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { poll } from '../../management/command/poll.ts';
 import { accessEnsemble, queryOwnServer } from '../../management/members/ensemble-state.ts';
@@ -44,7 +46,7 @@ export function readSecrets(board: LocalBoard): Secrets {
   const { config } = loadConfigFile(board.file);
   if (config.mode === 'standalone')
     throw new CommandError(
-      'the inviting board is not in an ensemble; start one there with picket init',
+      `the inviting board is not in an ensemble; start one there with ${picket('init')}`,
     );
   const { clusterKey = '', superLogin = '' } = board;
   const missing = [
@@ -67,7 +69,7 @@ export function readSecrets(board: LocalBoard): Secrets {
 export async function requireServer(board: LocalBoard): Promise<BrdsResponse> {
   const view = await queryOwnServer(board);
   if (view !== undefined) return view;
-  const remedy = 'start it, or run picket invite on another member';
+  const remedy = `start it, or run ${picket('invite')} on another member`;
   throw new CommandError(
     `the inviting board's server does not respond; ${remedy}`,
     ExitCode.unreachable,
@@ -84,13 +86,15 @@ export async function updateMembers(
     throw new CommandError(
       'the ensemble has no quorum; picket status on a member shows the missing voters',
       ExitCode.noQuorum,
-      'Start them. If their data is lost, run picket recover on a surviving board ' +
+      `Start them. If their data is lost, run ${picket('recover')} on a surviving board ` +
         '(docs/operate/recovery.md), and then join without --replace',
     );
   }
   const { current, leader } = await (await accessEnsemble(board)).findLeader();
   if (findServer(current, own.askedSid) === undefined)
-    throw new CommandError('the inviting board is not a member; run picket invite on another');
+    throw new CommandError(
+      `the inviting board is not a member; run ${picket('invite')} on another`,
+    );
   // A member may have moved to an address that is only in the files so far.
   const servers = current.servers.map((server) => {
     return { ...server, host: (own.boards.find(({ sid }) => sid === server.sid) ?? server).host };
@@ -112,7 +116,7 @@ export async function makeOffer(
   const { config, settings } = board.read();
   refuseAsNewcomer(request, members, view);
   if (request.hasData && request.sid === null) {
-    const remedy = `To set it aside, ${LEAVE_REMEDY}. Then join again`;
+    const remedy = `To set it aside, ${leaveRemedy()}. Then join again`;
     throw new CommandError('the joining board has data already', ExitCode.conflict, remedy);
   }
   await checkName(request, members);
@@ -179,7 +183,7 @@ function chooseId(
   if (hasData && sid !== null && findServer(members, sid) !== namesake)
     throw conflict(
       `the joining board has data already, as a server ${sid} that this ensemble does not know. ` +
-        `To set it aside, ${LEAVE_REMEDY}. Then join again`,
+        `To set it aside, ${leaveRemedy()}. Then join again`,
     );
   if (namesake !== undefined) {
     const subject = `server ${namesake.sid} has the name ${server.host}`;

@@ -1,9 +1,12 @@
 /** `picket init`: makes this board an ensemble of one, which other boards can join. */
+
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
+import { boardCommand } from '../../config/remedies.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import { picket } from '../../formats/picket-command.ts';
 import {
   chooseAddress,
   isSameAddress,
@@ -41,7 +44,7 @@ export interface InitOptions extends InviteOptions, ChoiceOptions {
 }
 
 const NEW_ENSEMBLE_NOTE = `This is a new, empty ensemble; ${NEWCOMER_REMEDY}.`;
-const RESET_REMEDY = 'To start over, first run picket leave';
+const RESET_REMEDY = 'To start over, first run';
 
 export function runInit(options: InitOptions): Promise<number> {
   return runSetup('init', options.config, async (board) => {
@@ -78,7 +81,7 @@ function warnAboutLeftovers(board: LocalBoard): void {
   const files = unnamed.filter((it) => it && fs.existsSync(it));
   if (files.length === 0) return;
   const problem = `reusing ${files.join(' and ')} from an earlier installation`;
-  const remedy = board.withConfigOption('run picket leave --force before boards join');
+  const remedy = `run ${boardCommand(board, 'leave --force')} before boards join`;
   warn(
     `${problem}, so its boards have access to this ensemble. For new secrets, ${remedy}, ` +
       'and repeat this command',
@@ -94,12 +97,14 @@ async function planInstallation(
   const state = readLocalState(config);
   const stored = storedInForce(config, state.members)?.servers;
   if ((stored ?? servers).some((it) => it.sid !== sid) || otherVoters(config, state).length > 0) {
-    const remedy = `To add boards, run picket invite. ${RESET_REMEDY}`;
+    const [invite, leave] = [boardCommand(board, 'invite'), boardCommand(board, 'leave')];
+    const remedy = `To add boards, run ${invite}. ${RESET_REMEDY} ${leave}`;
     throw new CommandError('this board is a member of an ensemble', ExitCode.conflict, remedy);
   }
   // Boards may have joined that this file does not list.
   if (servers.length > 0 && (state.isRepairing || 'reason' in predictStart(config))) {
-    const remedy = `To return to it, use picket join --replace. ${RESET_REMEDY} --local`;
+    const leave = boardCommand(board, 'leave --local');
+    const remedy = `To return to it, use ${picket('join --replace')}. ${RESET_REMEDY} ${leave}`;
     throw new CommandError(
       'this board has lost the data of its ensemble',
       ExitCode.conflict,
@@ -114,7 +119,7 @@ async function planInstallation(
     clientPortAddress,
   );
   if (stored?.some((it) => !isSameAddress(it, address))) {
-    const remedy = 'Give that address with --address, or change it with picket members replace';
+    const remedy = `Give it with --address, or change it with ${picket('members replace')}`;
     throw new CommandError(
       `this server is a member at ${stored[0]?.host}`,
       ExitCode.conflict,

@@ -2,6 +2,7 @@
  * The connection between `picket invite` and `picket join`: JSON messages over TLS 1.3. Its
  * pre-shared key is the invitation's secret, so both sides are authenticated without a clock.
  */
+
 import { hkdfSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
@@ -10,6 +11,7 @@ import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { encodeLengthPrefixed, FrameSplitter } from '../../formats/frames.ts';
 import { type JsonObject, parseFields } from '../../formats/json.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { dial } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -99,7 +101,7 @@ export async function listen(
     if (failures.size >= FAILED_ADDRESSES_MAX) onTooManyFailures();
   });
   await once(server.listen(port, host), 'listening').catch((error: unknown) => {
-    const remedy = 'end any other invitation on this board, or run picket invite with --port';
+    const remedy = `end any other invitation on this board, or run ${picket('invite')} with --port`;
     throw new CommandError(`cannot listen on port ${port} (${errorCode(error)}); ${remedy}`);
   });
   const close = (): void => {
@@ -113,7 +115,7 @@ export async function connect(address: HostPort, secret: string): Promise<Channe
   const where = formatHostPort(address);
   const raw = dial(address);
   const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS);
-  const remedy = 'run picket invite on a member, and use the command that it prints';
+  const remedy = `run ${picket('invite')} on a member, and use the command that it prints`;
   await once(raw, 'connect', { signal }).catch((error: unknown) => {
     raw.destroy();
     const text =

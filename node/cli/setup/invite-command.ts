@@ -10,6 +10,7 @@ import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import type { JsonObject } from '../../formats/json.ts';
 import { attempt } from '../../formats/optional-files.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { listenHostOf, listInvitationAddresses } from '../../management/board/addresses.ts';
 import type { LocalBoard } from '../../management/board/local-board.ts';
 import { CommandError } from '../../management/command/command-error.ts';
@@ -86,7 +87,7 @@ export async function invite(
   const stop = (): void => end('has ended');
   for (const signal of STOP_SIGNALS) process.once(signal, stop);
   const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
-  const command = `picket join ${address}/${listener.secret}`;
+  const command = picket(`join ${address}/${listener.secret}`, false);
   print(
     `On each other board, within ${formatAge(validMs)}:`,
     board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,

@@ -3,7 +3,7 @@
  * command recognizes that member as its own. It joins as an observer, which cannot cost the quorum.
  */
 
-import { CONFIG_DEFAULT } from '../../config/default-config.ts';
+import { boardCommand } from '../../config/remedies.ts';
 import { hasDurableStorage } from '../../core/boards/board-report.ts';
 import {
   type Configuration,
@@ -13,6 +13,7 @@ import {
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import {
   chooseAddress,
@@ -21,7 +22,7 @@ import {
   whileListening,
   withClientAddress,
 } from '../../management/board/addresses.ts';
-import { LEAVE_REMEDY, type LocalBoard } from '../../management/board/local-board.ts';
+import { type LocalBoard, leaveRemedy } from '../../management/board/local-board.ts';
 import { isRunning, startServer } from '../../management/board/services.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { print } from '../../management/command/report.ts';
@@ -141,7 +142,7 @@ async function requestOffer(
   };
   const message = await (isRunning(board) ? exchange() : whileListening(server, exchange));
   if (message === null) {
-    const remedy = 'run picket invite again, and use the command that it prints';
+    const remedy = `run ${picket('invite')} again, and use the command that it prints`;
     throw new CommandError(`the invitation has ended; ${remedy}`, ExitCode.unreachable);
   }
   const offer = decodeOffer(message);
@@ -251,7 +252,8 @@ async function promote(ensemble: EnsembleAccess, own: ServerSpec, waitMs: number
     const listed = findServer(current, own.sid);
     if (listed !== undefined && !isSameAddress(listed, own))
       throw new CommandError(
-        `another board has taken the id ${own.sid}; run picket leave --local, and join again`,
+        `another board has taken the id ${own.sid}; ` +
+          `run ${picket('leave --local')}, and join again`,
       );
     const isNeeded = sidsWithRole(current.servers, 'participant').length < VOTERS_MIN;
     if (listed?.role === 'participant' || (listed !== undefined && !isNeeded)) return;
@@ -276,12 +278,11 @@ function earlierId(board: LocalBoard, address: ServerSpec): number | null {
 }
 
 function existingData({ config, file }: LocalBoard): CommandError {
-  // runSetup adds --config.
-  const leave = `${file === CONFIG_DEFAULT ? 'sudo ' : ''}picket leave --local`;
+  const leave = boardCommand({ file }, 'leave --local');
   const remedy =
     config.servers.length === 0
       ? `Before you join again, stop this standalone server and set its data aside: ${leave}`
-      : `To set it aside, ${LEAVE_REMEDY}. Then join again`;
+      : `To set it aside, ${leaveRemedy(file)}. Then join again`;
   return new CommandError(
     `${config.dataDir} has data already, and nothing was changed`,
     ExitCode.conflict,

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
+import { boardCommand } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { invariant } from '../../core/invariant.ts';
 import {
@@ -15,7 +16,7 @@ import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { findForeignAddress, isSameAddress } from '../../management/board/addresses.ts';
 import { type LocalBoard, SUPER_DIGEST } from '../../management/board/local-board.ts';
@@ -53,15 +54,13 @@ const ENSEMBLE_KEYS = [
 /** Long enough for an observer to become a standby after it has joined, or after an election. */
 const STANDBY_TIMEOUT_MS = 20_000;
 const SETTLE_TIMEOUT_MS = 10_000;
-const LOCAL_REMEDY = 'To reset only this board, run picket leave --local';
 
 export function runLeave(options: LeaveOptions): Promise<number> {
   return runSetup('leave', options.config, async (board) => {
     if (board.config.servers.length === 0 && !options.local) {
       print('This board is not in an ensemble. Nothing was changed.');
       // An interrupted join may have written the secrets, but not zoo.cfg.
-      if (fs.existsSync(board.keyFile))
-        print(board.withConfigOption(`It still has a cluster key. ${LOCAL_REMEDY}.`));
+      if (fs.existsSync(board.keyFile)) print(`It still has a cluster key. ${localRemedy(board)}.`);
       return;
     }
     if (options.local) await refuseServingMember(board);
@@ -70,8 +69,9 @@ export function runLeave(options: LeaveOptions): Promise<number> {
     const lines =
       options.local || isRemoved
         ? [
-            'If the ensemble still lists this server, return with picket join --replace, or run ' +
-              'picket members remove on a member.',
+            'If the ensemble still lists this server, ' +
+              `return with ${picket('join --replace')}, or run ` +
+              `${picket('members remove')} on a member.`,
           ]
         : await removeMember(board, options.force);
     await reset(board);
@@ -104,7 +104,7 @@ async function refuseServingMember(board: LocalBoard): Promise<void> {
 async function removeMember(board: LocalBoard, isForced: boolean): Promise<string[]> {
   const { config } = board;
   const own = findServer(config, config.sid);
-  if (own === undefined) throw cloneError(config.sid);
+  if (own === undefined) throw cloneError(board);
   await requireOwnHost(board, own);
   const { servers } = storedInForce(config, tryReadStoredMembership(config)) ?? config;
   if (servers.every(({ sid }) => sid === own.sid)) {
@@ -121,7 +121,7 @@ async function removeMember(board: LocalBoard, isForced: boolean): Promise<strin
   const ensemble = await accessEnsemble(board, servers);
   await ensemble.findLeader().catch((error: unknown) => {
     if (toFailure(error).exitCode !== ExitCode.unreachable) throw error;
-    const remedy = `Start the missing voters. ${LOCAL_REMEDY}`;
+    const remedy = `Start the missing voters. ${localRemedy(board)}`;
     throw new CommandError('found no leader, and changed nothing', ExitCode.noQuorum, remedy);
   });
   await retryChange(async () => {
@@ -160,8 +160,8 @@ async function requireOwnHost(board: LocalBoard, own: ServerSpec): Promise<void>
     const { text, remedy } = explainOwnRename(rename);
     throw new CommandError(text, ExitCode.rejected, `Leaving needs the old name; ${remedy}`);
   }
-  const doctor = `picket doctor ${shellQuote(board.file)}`;
-  const remedy = `To find the cause, run ${doctor}. ${LOCAL_REMEDY}`;
+  const doctor = boardCommand(board, 'doctor');
+  const remedy = `To find the cause, run ${doctor}. ${localRemedy(board)}`;
   if (foreign === undefined) {
     const problem = `${host}, the name of server ${sid}, does not resolve`;
     throw new CommandError(problem, ExitCode.unreachable, remedy);
@@ -179,12 +179,16 @@ async function refuseClone(board: LocalBoard, leader: Endpoint): Promise<void> {
     isServingRole(view?.boards.find((it) => it.sid === sid)?.role);
   const isOriginal = async (): Promise<boolean> =>
     isServingIn(await queryOwnServer(board)) || !isServingIn((await queryEndpoint(leader)).boards);
-  if (!(await poll(SETTLE_TIMEOUT_MS, isOriginal))) throw cloneError(sid);
+  if (!(await poll(SETTLE_TIMEOUT_MS, isOriginal))) throw cloneError(board);
 }
 
-function cloneError(sid: number): CommandError {
-  const problem = `server ${sid} is another machine, so this disk may be a clone`;
-  return new CommandError(problem, ExitCode.rejected, LOCAL_REMEDY);
+function localRemedy(board: LocalBoard): string {
+  return `To reset only this board, run ${boardCommand(board, 'leave --local')}`;
+}
+
+function cloneError(board: LocalBoard): CommandError {
+  const problem = `server ${board.config.sid} is another machine, so this disk may be a clone`;
+  return new CommandError(problem, ExitCode.rejected, localRemedy(board));
 }
 
 /** Returns the leader's view, once the observers that could replace `sid` are standbys. */
@@ -214,7 +218,7 @@ function planRemoval(
   const { boards = [], automaticVoters } = view ?? {};
   const { participants } = current.verifier;
   if (participants.size === 1 && participants.has(leaving)) {
-    const remedy = 'First let the observers leave, or use picket members promote or remove';
+    const remedy = `First let the observers leave, or use ${picket('members promote')} or remove`;
     throw new CommandError('this server is the only voter', ExitCode.boardNeeded, remedy);
   }
   const [removal] = planChange(current, online, { leaving });

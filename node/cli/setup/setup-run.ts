@@ -1,7 +1,6 @@
 /** Error handling and retries for the setup commands. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ConfigError } from '../../config/config-error.ts';
-import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { parseDomains } from '../../config/keys/domain-keys.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
@@ -22,15 +21,8 @@ export function runSetup(
   work: (board: LocalBoard) => Promise<void>,
 ): Promise<number> {
   return runTool(name, async () => {
-    const board = new LocalBoard(name, file);
-    await work(board).catch((error: unknown) => {
-      const { message, exitCode } = toFailure(error);
-      // Only root may use the package's files.
-      const text =
-        board.file === CONFIG_DEFAULT
-          ? message.replace(/\b(run|use|with) picket /gi, '$1 sudo picket ')
-          : board.withConfigOption(message);
-      throw new CommandError(text, exitCode);
+    await work(new LocalBoard(name, file)).catch((error: unknown) => {
+      throw toFailure(error);
     });
     return ExitCode.ok;
   });

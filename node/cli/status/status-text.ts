@@ -5,16 +5,12 @@ import { formatAge, formatHeartbeatTimeout } from '../../core/boards/board-forma
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../core/boards/domains.ts';
-import {
-  type Finding,
-  SEVERITY_LABELS,
-  splitCommands,
-  type Verdict,
-} from '../../core/boards/finding.ts';
+import { type Finding, SEVERITY_LABELS, type Verdict } from '../../core/boards/finding.ts';
+import { Remedy } from '../../core/boards/remedy.ts';
 import { formatVoterStatus } from '../../core/boards/self-care-format.ts';
 import { bridgeNotes } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
+import { picket } from '../../formats/picket-command.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
@@ -59,16 +55,14 @@ export function srvrStatusLines(server: string, lines: readonly string[]): strin
   ];
 }
 
-function findingLines({ severity, text, remedy }: Finding): string[] {
+function findingLines({ severity, text, ...rendered }: Finding): string[] {
   // A command gets a line of its own, and is not wrapped, so that it can be pasted.
-  const format = (part: string, indent: string): string[] =>
-    splitCommands(part).flatMap(({ prose, command }) =>
-      command === undefined
-        ? wrapText(`${prose}.`, indent)
-        : [...wrapText(prose, indent), `    ${withPicketInvocation(command)}`],
-    );
-  const problem = format(`${SEVERITY_LABELS[severity]}: ${text}`, '');
-  return ['', ...problem, ...format(`Remedy: ${remedy}`, GAP)];
+  const { lines } = Remedy.from({ remedy: '', ...rendered });
+  const steps = lines.flatMap(({ prose, command }, index) => {
+    const line = index === 0 ? `Remedy: ${prose}` : prose;
+    return command ? [...wrapText(line, GAP), `    ${command}`] : wrapText(`${line}.`, GAP);
+  });
+  return ['', ...wrapText(`${SEVERITY_LABELS[severity]}: ${text}.`, ''), ...steps];
 }
 
 function formatTable(boards: readonly BoardStatus[], showsHardware: boolean): string[] {
@@ -152,7 +146,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   if (automaticVoters && toldBySid === askedSid) yield* formatVoterStatus(automaticVoters, boards);
   if (reconfigured && !(automaticVoters && reconfigured.matchesFile)) {
     const { version, matchesFile } = reconfigured;
-    const file = `, not those in the zoo.cfg of server ${askedSid}: see picket members`;
+    const file = `, not those in the zoo.cfg of server ${askedSid}: see ${picket('members')}`;
     yield `The members are those of reconfiguration ${version}${matchesFile ? '' : file}.`;
   }
   yield* bridgeNotes(status.mqtt, status.leaderSid);

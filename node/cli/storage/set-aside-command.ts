@@ -4,9 +4,9 @@ import process from 'node:process';
 import { loadConfigFile, readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { printableLines } from '../../core/printable.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { findLocalServer } from '../../management/board/local-server.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
 import { lockAndSetAside, type MovedData } from '../../offline/set-aside.ts';
 import { predictStartAfter } from '../../offline/start-prediction.ts';
@@ -37,7 +37,7 @@ function describeMove(
   return [
     `Moved the data to ${targets.join(' and ')}. Nothing was deleted.`,
     ...(isSelfContained
-      ? [withPicketInvocation(`To read it: picket log dump ${shellQuote(targets[0] ?? '')}`)]
+      ? [`To read it: ${picket('log dump')} ${shellQuote(targets[0] ?? '')}`]
       : []),
     describeStart(config, start),
   ];
@@ -49,9 +49,7 @@ function describeStart({ file, mode, installation }: PeerConfig, start: StartDec
   if (start.kind === 'found' && start.isAlone)
     return 'This server is the only voter, so it starts a new ensemble with an empty tree.';
   const { unit } = findLocalServer(readConfig(readConfigText(file), { file }), undefined);
-  const command = unit
-    ? 'sudo systemctl start picket'
-    : withPicketInvocation(`picket server ${shellQuote(file)}`);
+  const command = unit ? 'sudo systemctl start picket' : `${picket('server')} ${shellQuote(file)}`;
   const advice = `The server copies the tree from the leader once you start it: ${command}`;
   return installation === 'init' ? `${advice}\n${REJOIN_ADVICE}` : advice;
 }

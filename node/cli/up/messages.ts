@@ -4,11 +4,7 @@ import { DEFAULT_BASE } from '../../config/keys/mqtt-base.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { childPath } from '../../core/tree/path.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import {
-  displayPath,
-  picketInvocation,
-  withPicketInvocation,
-} from '../../management/command/invocation.ts';
+import { displayPath, picketInvocation } from '../../management/command/invocation.ts';
 import { pathToTopic } from '../../mqtt/topics.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import type { Login } from './login.ts';
@@ -70,7 +66,7 @@ export function describeExit({ code, signal }: ExitStatus): string {
   const entry = exitCodeTable.find((row) => row.code === code);
   return entry === undefined
     ? `exited with code ${code}`
-    : `exited with code ${code} (${entry.meaning}; ${withPicketInvocation(entry.remedy)})`;
+    : `exited with code ${code} (${entry.meaning}; ${entry.remedy})`;
 }
 
 export function restartCommand(server: ServerPlan): string {

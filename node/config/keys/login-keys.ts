@@ -3,6 +3,7 @@
  * super users, and which logins are required. A requirement that no client could meet prevents
  * startup.
  */
+
 import type { JaasFile } from '../jaas.ts';
 import { boardCommand, type Site, settingRemedy } from '../remedies.ts';
 import { CLUSTER_KEY } from '../secret-file.ts';
@@ -103,7 +104,7 @@ export function requireSaslRemedy(
     const first = `run "sudo picket ${ADD_USER}" on each board, with one password`;
     return `${goal}, ${first}; then ${settingRemedy(site, settings)}`;
   }
-  const commands = [ADD_USER, `config set ${settings}`].map((it) => boardCommand(site, it));
+  const commands = [boardCommand(site, ADD_USER), boardCommand(site, `config set ${settings}`)];
   return `${goal}, choose one password, and run on each board: ${commands.join(' && ')}`;
 }
 

@@ -1,5 +1,7 @@
 /** The keys that protect the election and quorum ports. */
+
 import { CLUSTER_TLS_STAGES, type ClusterTlsStage } from '../../core/boards/cluster-tls.ts';
+import { picket } from '../../formats/picket-command.ts';
 import type { JaasFile } from '../jaas.ts';
 import type { PeerConfig, QuorumSecurity } from '../peer-config.ts';
 import { CLUSTER_KEY } from '../secret-file.ts';
@@ -28,7 +30,7 @@ export function readPeerSecurity(
   const portUnification = isOn('portUnification', false, overriddenBy);
   for (const key of ['ssl.quorum.keyStore.location', 'ssl.quorum.trustStore.location']) {
     if (sslQuorum && !settings.text(key))
-      settings.problem('sslQuorum', `needs ${key}; create the stores with picket certs`);
+      settings.problem('sslQuorum', `needs ${key}; create the stores with ${picket('certs')}`);
   }
   const sasl = readSaslStage(
     settings,

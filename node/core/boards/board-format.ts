@@ -1,9 +1,10 @@
 /** Formatters shared by `picket status` and the web UI. */
-import type { TimeoutStatus } from '../zab/heartbeats.ts';
 
-export interface Advice {
+import type { TimeoutStatus } from '../zab/heartbeats.ts';
+import type { RenderedRemedy } from './remedy.ts';
+
+export interface Advice extends RenderedRemedy {
   readonly reason: string;
-  readonly remedy: string;
 }
 
 /** Formats a duration, for example `40 s`, `12 min`, `3 h` or `2 days`. */

@@ -1,4 +1,5 @@
 /** The findings of `picket doctor`, `picket status` and the web UI, and their order. */
+import { type Remedy, type RenderedRemedy, renderRemedy } from './remedy.ts';
 
 /** A fault that can cause another is listed before it. Scripts rely on the names. */
 export const FINDING_CODES = [
@@ -70,12 +71,11 @@ export type Severity = (typeof SEVERITIES)[number];
 
 export const SEVERITY_LABELS = { error: 'Error', warning: 'Warning', note: 'Note' } as const;
 
-export interface Finding {
+/** It has no `remedy` if `text` includes one. */
+export interface Finding extends Partial<RenderedRemedy> {
   readonly severity: Severity;
   readonly code: FindingCode;
   readonly text: string;
-  /** Absent if `text` already includes the remedy. */
-  readonly remedy?: string;
   /** The key of the zoo.cfg line that the finding is about, if any. `text` may quote that line. */
   readonly key?: string;
   /** It concerns logins or secrets, so the web UI shows it only after a login. */
@@ -96,9 +96,9 @@ export function finding(
   severity: Severity,
   code: FindingCode,
   text: string,
-  remedy?: string,
+  remedy?: string | Remedy,
 ): Finding {
-  return { severity, code, text, ...(remedy === undefined ? {} : { remedy }) };
+  return { severity, code, text, ...(remedy === undefined ? {} : renderRemedy(remedy)) };
 }
 
 /** Sorts by severity, then by cause. Drops a finding if an earlier one contains its text. */
@@ -109,15 +109,4 @@ export function rankFindings(findings: Findings): Finding[] {
   return ranked.filter((it, index) => {
     return !ranked.slice(0, index).some(({ text }) => text.includes(it.text));
   });
-}
-
-/**
- * Separates the commands of a text, so that they can be shown for pasting. A command follows a
- * colon, and ends at a semicolon or with the text.
- */
-export function splitCommands(text: string): { prose: string; command: string | undefined }[] {
-  const parts = text.split(/(?<=:) ((?:sudo|picket|ansible-playbook) (?:'[^']*'|[^;'])*)(?:; |$)/);
-  return parts.flatMap((prose, index) =>
-    index % 2 === 0 && prose !== '' ? { prose, command: parts[index + 1] } : [],
-  );
 }

@@ -2,10 +2,10 @@
 
 import { findSimilarDomains } from '../../config/keys/domain-keys.ts';
 import {
-  boardCommand,
-  newCardRemedy,
+  offlineRemedy,
   recoverCommand,
   rejoinRemedy,
+  run,
   serverLinesRemedy,
   setAsideRemedy,
 } from '../../config/remedies.ts';
@@ -15,10 +15,12 @@ import {
   formatSharedDomain,
 } from '../../core/boards/domains.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';
+import { Remedy } from '../../core/boards/remedy.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { explainIdConflict } from '../../net/peer/election-identity.ts';
-import { explainSplitBrain } from '../../runtime/data-advice.ts';
+import { explainSplitBrain, sideOf } from '../../runtime/data-advice.ts';
 import { isStandalone, reportedDomains, versionOf } from '../reported-members.ts';
 import {
   collect,
@@ -39,13 +41,17 @@ export function* memberProblems(reports: Reports): Findings {
 }
 
 function* identityProblems({ outsiders, views, site }: Reports): Findings {
-  for (const { view, reason, remedy } of outsiders)
-    yield finding('error', isStandalone(view) ? 'members-differ' : 'foreign-data', reason, remedy);
+  for (const it of outsiders) {
+    const code = isStandalone(it.view) ? 'members-differ' : 'foreign-data';
+    yield finding('error', code, it.reason, Remedy.from(it));
+  }
   if (views.some((it) => it.isExpectedElsewhere)) {
     const text =
       'servers with another cluster key keep connecting, so another ensemble may still list this ' +
       'board';
-    const remedy = `if this board was a member of another ensemble, ${rejoinRemedy(site, true)}`;
+    const remedy = rejoinRemedy(site, true).after(
+      'if this board was a member of another ensemble, ',
+    );
     yield { ...finding('warning', 'foreign-data', text, remedy), isPrivate: true };
   }
   for (const conflict of views.flatMap((view) => view.idConflicts ?? [])) {
@@ -57,9 +63,17 @@ function* identityProblems({ outsiders, views, site }: Reports): Findings {
 
 function* ensembleIdProblems(reports: Reports): Findings {
   const { views, outsiders, site } = reports;
-  for (const { ensembleId, splitBrain, askedSid } of views) {
-    if (splitBrain === undefined) continue;
-    const { reason, remedy } = explainSplitBrain(ensembleId, splitBrain, askedSid);
+  for (const view of views) {
+    const { ensembleId, splitBrain: met } = view;
+    if (met === undefined) continue;
+    // A server may have met only some of the other side, whose own views name the rest.
+    const rivals = met.flatMap((rival) => {
+      const its = views.find(
+        (it) => it.askedSid === rival.sid && it.ensembleId === rival.ensembleId,
+      );
+      return (its ? sideOf(its) : [rival.sid]).map((sid) => ({ ...rival, sid }));
+    });
+    const { reason, remedy } = explainSplitBrain(ensembleId, rivals, sideOf(view));
     yield finding('error', 'split-brain', reason, remedy);
     return;
   }
@@ -84,7 +98,7 @@ function* ensembleIdProblems(reports: Reports): Findings {
   const misplaced = 'if a card is in the wrong board, put it back. Otherwise, on the board';
   if (correctId === undefined) {
     const text = `the servers hold the data of different ensembles: the id is ${describe(ids)}`;
-    const remedy = `${misplaced} with the foreign data, ${setAsideRemedy(site)}`;
+    const remedy = setAsideRemedy(site).after(`${misplaced} with the foreign data, `);
     yield finding('error', 'foreign-data', text, remedy);
     return;
   }
@@ -92,16 +106,15 @@ function* ensembleIdProblems(reports: Reports): Findings {
     if (id === correctId) continue;
     const { obstacle } = views.find(({ askedSid }) => askedSid === sid) ?? {};
     const its = siteOf(reports, sid);
-    const board = `on the board of server ${sid},`;
     let text = `the data of server ${sid} belongs to another ensemble, ${id}, not ${correctId}`;
-    let remedy = `${misplaced} of server ${sid}, ${setAsideRemedy(its)}`;
+    let remedy = setAsideRemedy(its).after(`${misplaced} of server ${sid}, `);
     if (obstacle !== undefined) {
       text = `server ${sid} is not serving: ${obstacle.reason}`;
-      remedy = `${board} ${obstacle.remedy}`;
+      remedy = Remedy.from(obstacle).on(sid);
     } else if (successor !== undefined) {
       const isListed = recovered?.boards.some((it) => it.sid === sid) === true;
-      if (!isListed) remedy = `${board} ${rejoinRemedy(its, false)}`;
-      else if (recovered?.recovery) remedy = `${board} run: ${recoverCommand(its)}`;
+      if (!isListed) remedy = rejoinRemedy(its, false).on(sid);
+      else if (recovered?.recovery) remedy = run(recoverCommand(its)).on(sid);
     }
     yield finding('error', 'foreign-data', text, remedy);
   }
@@ -116,8 +129,8 @@ function* voterProblems({ views, leaderSid, site }: Reports): Findings {
       const text = `server ${askedSid} is not a member, and has no vote`;
       const remedy =
         site.installation === 'manual'
-          ? 'add it with picket members add, or stop it'
-          : `stop it, or to make it one, on its board, ${rejoinRemedy(site, false)}`;
+          ? `add it with ${picket('members add')}, or stop it`
+          : rejoinRemedy(site, false).after('stop it, or to make it one, on its board, ');
       yield finding('warning', 'members-differ', text, remedy);
     }
     const former = voters.remembered.filter((list) => list !== voters.own).map(formatVoters);
@@ -125,7 +138,7 @@ function* voterProblems({ views, leaderSid, site }: Reports): Findings {
     const text =
       `server ${askedSid} last served with the voters ${former.join(' and ')}, and it needs a ` +
       `majority of both those and the voters in its zoo.cfg (${formatVoters(voters.own)})`;
-    yield finding('warning', 'members-differ', text, 'start them, or see picket members');
+    yield finding('warning', 'members-differ', text, `start them, or see ${picket('members')}`);
   }
   // After a reconfiguration, the voters in the files do not matter.
   if (views.some((it) => it.reconfigured !== undefined)) return;
@@ -135,7 +148,7 @@ function* voterProblems({ views, leaderSid, site }: Reports): Findings {
   for (const [sid, list] of lists) {
     if (views[0]?.reconfigurable && ofLeader && has(list, sid) && !has(ofLeader, sid)) {
       const text = `server ${sid} is not a member yet, and has no vote`;
-      yield finding('note', 'members-differ', text, 'add it with picket members add');
+      yield finding('note', 'members-differ', text, `add it with ${picket('members add')}`);
     } else voters.set(sid, formatVoters(list));
   }
   if (!differs(voters)) return;
@@ -147,12 +160,13 @@ function* servingProblems(reports: Reports): Findings {
   const { views, boards, outsiders, missingSids, leaderSid, site } = reports;
   const lostQuorum = [...lostQuorumProblems(reports)];
   yield* lostQuorum;
-  for (const { sid, host } of leaderSid === null ? [] : boards) {
+  // After a split brain, the remedy for an offline server could be to keep it stopped.
+  const isSplit = views.some((it) => it.splitBrain);
+  const ownHost = boards.find(({ sid }) => sid === reports.own?.askedSid)?.host;
+  for (const { sid, host } of leaderSid === null || isSplit ? [] : boards) {
     const responds = [...outsiders.map((it) => it.sid), ...views.map((it) => it.askedSid)];
     if (!missingSids.includes(sid) || responds.includes(sid)) continue;
-    const remedy =
-      `check its power and network, and run there: ${boardCommand(site, 'doctor')}; ` +
-      newCardRemedy(site);
+    const remedy = offlineRemedy(site, sid, host === ownHost);
     yield finding('error', 'peer-unreachable', `server ${sid} (${host}) is offline`, remedy);
   }
   // A server takes an outsider for a voter in an election, or for a member with a wrong key.
@@ -162,8 +176,9 @@ function* servingProblems(reports: Reports): Findings {
     if (isMisled && obstacle === undefined && data?.state !== 'waiting') continue;
     const text = `server ${sid} is not serving: ${obstacle?.reason ?? waitsFor}`;
     const remedy = obstacle
-      ? `on the board of server ${sid}, ${obstacle.remedy}`
-      : 'if this lasts, run picket doctor on each board. See docs/troubleshooting.md, "No leader"';
+      ? Remedy.from(obstacle).on(sid)
+      : `if this lasts, run ${picket('doctor')} on each board. ` +
+        'See docs/troubleshooting.md, "No leader"';
     const isPrivate = refusals !== undefined && sid !== reports.own?.askedSid;
     yield { ...finding('error', 'not-serving', text, remedy), ...(isPrivate && { isPrivate }) };
   }
@@ -192,10 +207,14 @@ function* lostQuorumProblems(reports: Reports): Findings {
     'error',
     'not-serving',
     `the quorum is lost: a leader needs a majority of the voters (${formatServers(voters)})`,
-    `bring back ${choice}${card}, which loses nothing. If that is impossible, a recovery forms a ` +
-      'new ensemble from the running servers. It loses any acknowledged writes that only the ' +
-      'missing servers have, and may end all sessions. Switch the missing boards off, and run ' +
-      `this on a running server's board to see the plan: ${recoverCommand(site)}`,
+    run(
+      recoverCommand(site),
+      `bring back ${choice}${card}, which loses nothing. If that is impossible, ` +
+        'a recovery forms a ' +
+        'new ensemble from the running servers. It loses any acknowledged writes that only the ' +
+        'missing servers have, and may end all sessions. Switch the missing boards off, and run ' +
+        "this on a running server's board to see the plan",
+    ),
   );
 }
 

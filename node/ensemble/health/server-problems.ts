@@ -1,13 +1,16 @@
 /** Problems of single servers: their boards, data, certificates, memory and MQTT bridges. */
+
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
-import { boardCommand, settingRemedy } from '../../config/remedies.ts';
+import { boardCommand, run, settingRemedy } from '../../config/remedies.ts';
 import { explainVolatileStorage } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';
+import { Remedy } from '../../core/boards/remedy.ts';
 import { formatRestartRisk } from '../../core/boards/self-care-format.ts';
 import { describeRetained } from '../../core/bridge-report.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { groupByValue, type Reports, siteOf } from './reports.ts';
 
 const TREE_WARNING_SHARE = 0.8;
@@ -38,13 +41,16 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
     yield finding('warning', 'data-volatile', advice.reason, advice.remedy);
   }
   if (board.failoverRisk) {
-    const remedy = `keep the other voters running. If this lasts, run picket doctor on each board`;
+    const diagnose = `run ${picket('doctor')} on each board`;
+    const remedy = `keep the other voters running. If this lasts, ${diagnose}`;
     yield finding('error', 'failover-risk', formatFailoverRisk(sid, board.failoverRisk), remedy);
   }
-  const readings = `to see the readings, run on that board: ${boardCommand(site, 'board')}`;
+  const readings = run(boardCommand(site, 'board'), 'to see the readings, run on that board');
   if (sensorProblem) {
-    const ignore = `to do without it, ${settingRemedy(site, 'picket.fault.SIGNAL=off', 'there')}`;
-    const remedy = `check its driver or the host agent; ${readings}; ${ignore}`;
+    const ignore = settingRemedy(site, 'picket.fault.SIGNAL=off', 'there').after(
+      'to do without it, ',
+    );
+    const remedy = new Remedy('check its driver or the host agent', readings, ignore);
     yield finding('warning', 'peer-board', `server ${sid}: ${sensorProblem}`, remedy);
   }
   const hasFault = health === 'degraded' && !board.isDegradedByStorage && role !== 'offline';
@@ -52,7 +58,7 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
     const state = role === 'waiting' ? 'not voting' : 'degraded';
     const text = `server ${sid} is ${state}: ${board.reason}`;
     // Also for doctor's own server, so that its local sensor and disk tests rank higher.
-    yield finding('error', 'peer-board', text, `fix the fault; ${readings}`);
+    yield finding('error', 'peer-board', text, new Remedy('fix the fault', readings));
   }
   // Without a real-time clock, a board's time can lag but not lead, so use the later time.
   const nowMs = Math.max(view?.timeMs ?? 0, reports.nowMs);
@@ -66,7 +72,8 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
 }
 
 /** The leader's limit applies, and any server may lead next. */
-function* treeProblems({ views, site, own, leaderSid }: Reports): Findings {
+function* treeProblems(reports: Reports): Findings {
+  const { views, own, leaderSid } = reports;
   const trees = views
     .flatMap(({ askedSid: sid, tree }) => (tree ? { sid, ...tree } : []))
     .filter(({ bytes, bytesMax }) => bytes >= TREE_WARNING_SHARE * bytesMax)
@@ -80,9 +87,28 @@ function* treeProblems({ views, site, own, leaderSid }: Reports): Findings {
   const usage = `${formatBytes(fullest.bytes)} of ${formatBytes(fullest.bytesMax)} of memory`;
   const servers = formatServers(trees.map(({ sid }) => sid));
   const text = `the tree uses ${usage} on ${servers}; at that limit, writes fail with SystemError`;
-  const setting = `picket.tree.bytesMax=${Math.ceil((1.5 * fullest.bytes) / MIB) * MIB}`;
-  const remedy = `delete znodes. If the boards have free memory, ${settingRemedy(site, setting)}`;
-  yield finding(isFull ? 'error' : 'warning', 'tree-full', text, remedy);
+  yield finding(
+    isFull ? 'error' : 'warning',
+    'tree-full',
+    text,
+    treeRemedy(reports, fullest.bytes),
+  );
+}
+
+/** A board that cannot hold two trees is killed for lack of memory whenever it needs a copy. */
+function treeRemedy({ views, boards, site }: Reports, bytes: number): string | Remedy {
+  const limits = boards.map(({ sid }) => {
+    return { sid, max: views.find((it) => it.askedSid === sid)?.tree?.copyBytesMax ?? 0 };
+  });
+  const [{ sid, max } = { sid: 0, max: 0 }] = limits.sort((a, b) => a.max - b.max);
+  if (max === 0) return `delete znodes. It is unknown whether server ${sid} has memory for more`;
+  const raised = MIB * Math.min(Math.ceil((1.5 * bytes) / MIB), Math.floor(max / MIB));
+  if (bytes < TREE_WARNING_SHARE * raised)
+    return settingRemedy(site, `picket.tree.bytesMax=${raised}`).after('delete znodes, or ');
+  return (
+    'delete znodes, or add memory: ' +
+    `server ${sid} can copy a tree of at most ${formatBytes(max)}`
+  );
 }
 
 function* bridgeProblems({ bridges, leaderSid }: Reports): Findings {

@@ -5,6 +5,7 @@ import { hasTrait } from '../../config/keys/key-traits.ts';
 import {
   boardCommand,
   playbookCommand,
+  run,
   settingRemedy,
   upgradeRemedy,
 } from '../../config/remedies.ts';
@@ -12,6 +13,7 @@ import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { type Finding, type Findings, finding } from '../../core/boards/finding.ts';
+import { Remedy } from '../../core/boards/remedy.ts';
 import {
   collect,
   describe,
@@ -52,7 +54,7 @@ function* valueProblems(reports: Reports): Findings {
     if (!differs(values)) continue;
     const subject = SUBJECTS.get(key) ?? key;
     const text = `the servers' zoo.cfg files differ: ${subject} is ${describe(values)}`;
-    const edit = `use the same value everywhere, and then run: ${boardCommand(site, 'restart')}`;
+    const edit = run(boardCommand(site, 'restart'), 'use the same value everywhere, and then run');
     if (hasTrait(key, 'member')) yield finding('error', 'members-differ', text, edit);
     else if (hasTrait(key, 'linkProtection')) {
       // These keys are changed in a rolling restart, during which they may safely differ.
@@ -65,15 +67,18 @@ function* valueProblems(reports: Reports): Findings {
   }
 }
 
-function sameValueRemedy(key: string, values: Values, reports: Reports): string {
+function sameValueRemedy(key: string, values: Values, reports: Reports): Remedy {
   const { site } = reports;
   if (key === USERS_KEY) {
-    return (
-      `compare on each board: ${boardCommand(site, 'user list')}; then, where a user is missing ` +
-      `or differs, enter its password: ${boardCommand(site, 'user add NAME --password-file -')}`
+    return new Remedy(
+      { text: 'compare', board: 'each', command: boardCommand(site, 'user list') },
+      run(
+        boardCommand(site, 'user add NAME --password-file -'),
+        'then, where a user is missing or differs, enter its password',
+      ),
     );
   }
-  if (site.installation === 'ansible') return `run: ${playbookCommand('site')}`;
+  if (site.installation === 'ansible') return run(playbookCommand('site'));
   const groups = new Map(groupByValue(values));
   const open = groups.get(NOT_SET) ?? [];
   if (key === SCHEMES_KEY && groups.has('sasl') && open[0] !== undefined) {
@@ -85,7 +90,7 @@ function sameValueRemedy(key: string, values: Values, reports: Reports): string 
     return settingRemedy(siteOf(reports, open[0]), settings, where);
   }
   const list = boardCommand(site, 'config list');
-  return `on a board with the right value, this prints the command for the others: ${list}`;
+  return run(list, 'on a board with the right value, this prints the command for the others');
 }
 
 function* fingerprintProblems(reports: Reports): Findings {
@@ -152,9 +157,11 @@ function* linkProblems({ views, site }: Reports): Findings {
       .sort((a, b) => a.length - b.length)
       .map(formatServers);
     const text = `the cluster key of ${minority} differs from that of ${majority}`;
-    const remedy =
+    const remedy = run(
+      boardCommand(site, 'restart'),
       "they ignore each other's dying gasps; copy the same picket.cluster.keyFile to every " +
-      `board, and then run: ${boardCommand(site, 'restart')}`;
+        'board, and then run',
+    );
     yield finding('error', 'key-differs', text, remedy);
   }
 }

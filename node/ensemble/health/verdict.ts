@@ -32,6 +32,10 @@ export function judge(assessment: Assessment, showsPrivate = true): Verdict {
   }
   const tolerance = mayFail === null ? '' : ` ${toleranceText(mayFail)}`;
   let summary = `Leader: server ${leaderSid}.${tolerance}`;
+  if (findings.some(({ code, severity }) => code === 'tree-full' && severity === 'error')) {
+    const text = `The tree is full: writes that add data fail, or soon will. ${summary}`;
+    return { title: 'Unhealthy', severity: 'error', text, findings };
+  }
   if (state !== 'well') return { title: 'Degraded', severity: 'warning', text: summary, findings };
   const caveats = new Set(findings.flatMap(caveatOf));
   if (isStandalone(assessment.reports.views[0])) summary += ' Standalone server.';

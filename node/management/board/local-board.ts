@@ -10,14 +10,13 @@ import { CA_FILE_KEY } from '../../config/keys/mqtt-tls-keys.ts';
 import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
 import { isMembershipKey } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { playbookCommand } from '../../config/remedies.ts';
+import { boardCommand, playbookCommand } from '../../config/remedies.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { realPath, statOf } from '../../formats/optional-files.ts';
 import { escapePropertyValue } from '../../formats/property-value.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
 import { inspectDataDirs, makeDirectory } from '../../log/data-dir.ts';
 import type { Permissions } from '../../log/disk.ts';
 import {
@@ -56,8 +55,12 @@ export interface Installation {
 }
 
 export const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
-export const LEAVE_REMEDY =
-  'run picket leave, with --local for a cloned disk or an ensemble that is gone';
+
+/** `file` is the default for another board. */
+export function leaveRemedy(file = CONFIG_DEFAULT): string {
+  const leave = boardCommand({ file }, 'leave');
+  return `run ${leave}, with --local for a cloned disk or an ensemble that is gone`;
+}
 
 const ADD_BOARD = [
   'To add a board, list it in the inventory with a new picket_id, and run:',
@@ -155,16 +158,6 @@ export class LocalBoard {
     return Object.fromEntries(
       keys.filter((key) => /^picket\.(domain|power)\./.test(key)).map((key) => [key, null]),
     );
-  }
-
-  /** Adds --config to the commands in `text` that are meant for this board, if they need it. */
-  withConfigOption(text: string): string {
-    if (this.file === CONFIG_DEFAULT) return text;
-    const commands =
-      this.command === 'join'
-        ? /picket leave(?! --local( on| --config|;))/g
-        : /picket (init|invite|leave)(?! on)/g;
-    return text.replace(commands, (it) => `${it} --config ${shellQuote(this.file)}`);
   }
 
   /** Checks an installation as `picket check` would, and throws if it is invalid. */

@@ -2,12 +2,14 @@
  * Keeps a member's new card from serving alone. The ensemble's clients still have its address, and
  * would get the same locks from both.
  */
+
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../config/remedies.ts';
 import { clientAddressOf, isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { systemResolver } from '../../net/names.ts';
 import { listDataFiles } from '../../offline/set-aside.ts';
@@ -58,7 +60,7 @@ export async function refuseMemberAddress(
           "still has the ensemble's data, and waits for a quorum. Nothing was changed",
         ExitCode.rejected,
         'To abandon that data, stop the other servers for good. To keep it, follow the advice ' +
-          `of: picket status --server ${formatHostPort(address)}`,
+          `of: ${picket('status')} --server ${formatHostPort(address)}`,
       );
     }
     // Boards may have joined or left since the backup, so the current list counts.

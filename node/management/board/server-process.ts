@@ -1,8 +1,10 @@
 /** Replaces the process of this board's server, through systemd if its unit runs this zoo.cfg. */
+
 import { spawn } from 'node:child_process';
 import os from 'node:os';
 import process from 'node:process';
 import { attempt } from '../../formats/optional-files.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -81,7 +83,7 @@ export class ServerProcess {
   /** How to find out why the server does not start. */
   get remedy(): string {
     const log = this.isManaged ? 'journalctl -u picket -u picket-host' : 'its log';
-    return `Read ${log}, or run picket doctor ${shellQuote(this.board.file)}`;
+    return `Read ${log}, or run ${picket('doctor')} ${shellQuote(this.board.file)}`;
   }
 
   private signal(deadlineSeconds: number): OrderResult {

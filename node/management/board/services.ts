@@ -1,6 +1,7 @@
 /** Starts and stops this board's server, through systemd if its unit runs this zoo.cfg. */
 
 import process from 'node:process';
+import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -32,7 +33,7 @@ export async function resumeServer(board: Board): Promise<void> {
 
 /** Without systemd, the user or a supervisor starts the server. */
 export function askToStart(board: Board): void {
-  print('Start the server in another terminal:', `  picket server ${shellQuote(board.file)}`);
+  print('Start the server in another terminal:', `  ${picket('server')} ${shellQuote(board.file)}`);
 }
 
 export async function stopServer(board: Board, units = UNITS): Promise<void> {

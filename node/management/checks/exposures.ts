@@ -113,10 +113,10 @@ function* clientPorts(config: PeerConfig): Exposures {
   if (isClientPortOpen && REVEALING_WORDS.some((word) => whitelist.has(word))) {
     const problem = 'anyone can list clients or paths with four-letter words, which need no login';
     const setting = `4lw.commands.whitelist=${harmless.join()}`;
-    yield ['words-anonymous', problem, settingRemedy(config, setting)];
+    yield ['words-anonymous', problem, `${settingRemedy(config, setting)}`];
   }
   if (config.skipAcl)
-    yield ['skip-acl', 'ACLs are not enforced', settingRemedy(config, 'skipACL=no')];
+    yield ['skip-acl', 'ACLs are not enforced', `${settingRemedy(config, 'skipACL=no')}`];
 }
 
 function loginRemedy(config: PeerConfig): string {
@@ -157,7 +157,7 @@ function* httpPorts(config: PeerConfig): Exposures {
     const remedy =
       (tls.quorum.keyStore ?? tls.client.keyStore) === undefined
         ? `HTTPS needs a certificate first: ${clientTlsGuide(config)}`
-        : settingRemedy(config, 'admin.forceHttps=true');
+        : settingRemedy(config, 'admin.forceHttps=true').toString();
     yield ['admin-plain', `admin port ${admin.port} accepts plain HTTP`, remedy];
   }
   if (isosPort !== undefined && isRemote(clientPortAddress)) {

@@ -13,6 +13,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Settings } from '../../config/settings.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { accessErrorCode } from '../../log/denied-access.ts';
 import { isLoopback } from '../../net/names.ts';
 import { loadCredentials, type TlsMaterial } from '../../tls/credentials.ts';
@@ -85,7 +86,8 @@ function checkClientStoresAreSet({ config, settings }: ConfigReadResult): void {
   if (!offersClientTls(config) || (keyStore !== undefined && !lacksTrust)) return;
   const key = config.secureClientPort === 0 ? 'client.portUnification' : 'secureClientPort';
   const missing = `ssl.${keyStore === undefined ? 'keyStore' : 'trustStore'}.location`;
-  const message = `no client can use TLS without ${missing}; create the files with picket certs`;
+  const message =
+    `no client can use TLS without ${missing}; ` + `create the files with ${picket('certs')}`;
   settings.warn(key, message, { code: 'store-unusable' });
 }
 

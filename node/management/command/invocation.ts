@@ -11,12 +11,9 @@ import { realPath } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { PACKAGE_DIR } from '../package-files.ts';
 
-const SUBCOMMANDS =
-  'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt|members|' +
-  'set-aside|certs|recover|backup|restore|doctor|init|invite|join|leave|restart|config|user';
-
 export interface InvocationContext {
-  readonly directory: string;
+  /** Null if the command must work in any directory. */
+  readonly directory: string | null;
   /** The value of PATH. */
   readonly searchPath: string;
   /** The file that the `picket` symlink points to. */
@@ -32,17 +29,17 @@ export function picketInvocation(context: InvocationContext = currentContext()):
     .map((it) => path.join(it, 'picket'))
     .find((it) => fs.existsSync(it));
   if (firstMatch !== undefined && realPath(firstMatch) === program) return 'picket';
-  const localBin = path.join(findNpmFolder(context.directory), 'node_modules/.bin/picket');
-  if (realPath(localBin) === program) return 'npx picket';
+  const { directory } = context;
+  const npmFolder = directory && findNpmFolder(directory);
+  if (npmFolder && realPath(`${npmFolder}/node_modules/.bin/picket`) === program)
+    return 'npx picket';
   if (!program.endsWith('.js')) return shellQuote(program);
-  return `node ${shellQuote(displayPath(program, context.directory))}`;
+  return `node ${shellQuote(directory === null ? program : displayPath(program, directory))}`;
 }
 
-/** Rewrites each `picket` command in `text` to the form that works here. */
-export function withPicketInvocation(text: string): string {
-  return text.replace(new RegExp(`(?<![\\w/.-])picket (?=(?:${SUBCOMMANDS})\\b)`, 'g'), () => {
-    return `${picketInvocation()} `;
-  });
+/** For a daemon, whose messages are read in other directories. */
+export function absoluteInvocation(): string {
+  return picketInvocation({ ...currentContext(), directory: null });
 }
 
 /** Returns the path relative to `directory` if it is inside it, otherwise unchanged. */

@@ -5,7 +5,6 @@ import { ConfigError } from '../../config/config-error.ts';
 import { TextFileError } from '../../config/text-file.ts';
 import { printable } from '../../core/printable.ts';
 import { CommandError } from './command-error.ts';
-import { withPicketInvocation } from './invocation.ts';
 
 const STDERR = 2;
 
@@ -28,7 +27,7 @@ export async function runCommand(
 }
 
 export function print(...lines: readonly string[]): void {
-  process.stdout.write(`${withPicketInvocation(lines.map(printable).join('\n'))}\n`);
+  process.stdout.write(`${lines.map(printable).join('\n')}\n`);
 }
 
 export function notify(name: string, ...lines: readonly string[]): void {
@@ -47,7 +46,7 @@ function toCommandError(error: unknown): CommandError {
   if (error instanceof CommandError) return error;
   if (error instanceof TextFileError) return new CommandError(error.message);
   if (!(error instanceof ConfigError)) throw error;
-  return CommandError.multiline(withPicketInvocation(error.message));
+  return CommandError.multiline(error.message);
 }
 
 /** Ignores write errors: a closed stderr must not end this process while its child is running. */

@@ -13,7 +13,6 @@ import { SplitOffError } from '../../offline/start-prediction.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
 import { CommandError } from './command-error.ts';
-import { withPicketInvocation } from './invocation.ts';
 import { Progress } from './progress.ts';
 import { runCommand } from './report.ts';
 
@@ -35,7 +34,7 @@ function explain(cause: unknown): CommandError | undefined {
     error instanceof DataDirLockedError && error.isHeld
       ? `${error.problem}. Stop the server, then run this command again`
       : error.message;
-  return CommandError.multiline(withPicketInvocation(message), toolExitCode(error));
+  return CommandError.multiline(message, toolExitCode(error));
 }
 
 function toolExitCode(error: Error): number {

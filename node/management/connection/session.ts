@@ -1,12 +1,12 @@
 /** Opens the session of a script command from its options. */
 
+import { picket } from '../../formats/picket-command.ts';
 import { checkPath } from '../../library/arguments.ts';
 import { LibraryClient } from '../../library/client.ts';
 import { Connection } from '../../library/connection.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
-import { withPicketInvocation } from '../command/invocation.ts';
 import { notify } from '../command/report.ts';
 import type { ConnectionOptions } from './connection-options.ts';
 import { runClientCommand } from './failure.ts';
@@ -74,7 +74,7 @@ export async function connectTo(
   } catch (error) {
     if (!isError(error, 'Timeout')) throw error;
     const check = isFixed ? '' : 'check --server or PICKET_SERVER, and ';
-    const remedy = withPicketInvocation(`${check}run picket status`);
+    const remedy = `${check}run ${picket('status')}`;
     throw new CommandError(`${error.detail}; ${remedy}`, ExitCode.unreachable);
   }
 }

@@ -14,6 +14,7 @@ import {
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { isLoopback } from '../../net/names.ts';
 import { CommandError } from '../command/command-error.ts';
 
@@ -34,7 +35,7 @@ export interface Step {
   readonly command: string;
 }
 
-const ADD_REMEDY = '. To add the new one: picket members add';
+const ADD_REMEDY = `. To add the new one: ${picket('members add')}`;
 
 /** `online` are the members that serve. Throws CommandError if the change makes no sense. */
 export function planChange(
@@ -43,7 +44,9 @@ export function planChange(
   change: Change,
 ): Step[] {
   if (current.groups.size > 0) {
-    throw new CommandError('the ensemble has groups; list all members with picket cli reconfig');
+    throw new CommandError(
+      `the ensemble has groups; list all members with ${picket('cli reconfig')}`,
+    );
   }
   const { leaving, joining, promoted } = change;
   if (promoted !== undefined)
@@ -113,7 +116,7 @@ export function findRisks(
     after.length > before.length &&
     running.length <= majorityVerifier(after).quorumSize
   ) {
-    const remedy = `start it, or first run picket members remove ${dead}`;
+    const remedy = `start it, or first run ${picket('members remove')} ${dead}`;
     risks.add(
       `server ${dead} is offline, so the larger quorum would need every other voter; ${remedy}`,
     );
@@ -234,7 +237,7 @@ function requireMember(current: Membership, sid: number, remedy = ''): ServerSpe
 
 function add(current: Membership, server: ServerSpec): Step {
   const members = { ...current, servers: [...current.servers, server] };
-  const command = `picket members add '${memberLines({ ...members, servers: [server] })[0]}'`;
+  const command = `${picket('members add')} '${memberLines({ ...members, servers: [server] })[0]}'`;
   return { members, awaited: server, summary: `added server ${server.sid}`, command };
 }
 
@@ -242,6 +245,6 @@ function remove(current: Membership, sid: number, awaited?: ServerSpec): Step {
   const servers = current.servers.filter((server) => server.sid !== sid);
   if (sidsWithRole(servers, 'participant').length === 0)
     throw new CommandError(`server ${sid} is the only voter`);
-  const command = `picket members remove ${sid}`;
+  const command = `${picket('members remove')} ${sid}`;
   return { members: { ...current, servers }, awaited, summary: `removed server ${sid}`, command };
 }

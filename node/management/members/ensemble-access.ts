@@ -12,6 +12,7 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { MemberQueries } from '../../ensemble/member-queries.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
@@ -62,7 +63,7 @@ export class EnsembleAccess extends MemberQueries {
           .map((it) => formatHostPort(it.endpoint) + (it.lookupError ? ' (does not resolve)' : ''))
           .join(', ');
         const alternative = this.target.isFixed ? '' : ', or name every server with --server';
-        const remedy = `run picket status${alternative}`;
+        const remedy = `run ${picket('status')}${alternative}`;
         throw new CommandError(`none of ${asked} is the leader; ${remedy}`, ExitCode.unreachable);
       }
       await delay(POLL_MS);
@@ -124,6 +125,6 @@ function explainRefusal(error: unknown): never {
     throw new CommandError(`the leader has refused the new list; ${remedy}`);
   }
   if (!isError(error, 'BadVersion') && !isError(error, 'ReconfigInProgress')) throw error;
-  const remedy = 'run picket status, and repeat the command if it still applies';
+  const remedy = `run ${picket('status')}, and repeat the command if it still applies`;
   throw new CommandError(`the members have changed meanwhile; ${remedy}`, ExitCode.conflict);
 }

@@ -1,8 +1,10 @@
 /** Connects a setup command to this board's server and its ensemble, and summarizes their state. */
+
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { findSimilarDomains } from '../../config/keys/domain-keys.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { boardCommand } from '../../config/remedies.ts';
 import { toleranceText } from '../../core/boards/board-format.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatCriticalDomain, formatServers } from '../../core/boards/domains.ts';
@@ -13,7 +15,6 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { LocalBoard } from '../board/local-board.ts';
 import { exposureLines, listExposures } from '../checks/exposures.ts';
@@ -68,8 +69,8 @@ export async function awaitOwnServer(
   throw new CommandError(
     `the server is not serving: ${reason}`,
     ExitCode.unreachable,
-    `Run picket doctor ${shellQuote(board.file)}, and then repeat this command, ` +
-      'or undo it with picket leave',
+    `Run ${boardCommand(board, 'doctor')}, and then repeat this command, ` +
+      `or undo it with ${boardCommand(board, 'leave')}`,
   );
 }
 

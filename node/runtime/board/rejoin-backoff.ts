@@ -59,7 +59,7 @@ export function consecutiveHalts(
 
 /** How to make a server ignore a stuck sensor. */
 export function overrideHint(site: Site, cause: FaultCause): string {
-  return settingRemedy(site, `picket.fault.${cause}=degrade`, 'on its board');
+  return settingRemedy(site, `picket.fault.${cause}=degrade`, 'on its board').toString();
 }
 
 export interface RecordedHalt {

@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { FAKE_SIGNALS_ONLY } from '../boards/mounted-board.ts';
 import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
-import { MAIN } from '../commands/run-picket.ts';
+import { MAIN, pathWithPicket } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
 import { killOnExit, SOURCE_MAPS } from '../system/processes.ts';
 import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
@@ -112,6 +112,7 @@ export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
       env: {
         ...process.env,
         ...NO_FAULT_STORE_ENV,
+        PATH: pathWithPicket(),
         // Only npm needs these certificates, and reading them slows down every start.
         NODE_EXTRA_CA_CERTS: undefined,
         PICKET_LOG_LEVEL: 'info',

@@ -147,7 +147,7 @@ test('a lost quorum, a split brain, and a lost board that returns', async () => 
   await Promise.all([b.restart(), c.restart()]);
   await b.write('/split');
   await a.restart();
-  await awaitProblem(a, 'split-brain', /servers 2 and 3\) can both accept writes/);
+  await awaitProblem(a, 'split-brain', /servers 2 and 3\).* can both accept writes/);
   assert.equal((await webVerdict(a, false)).title, 'Unhealthy');
 
   await c.server?.stop();

@@ -9,7 +9,7 @@ import { makePlan, type UpPlan } from '../../../node/cli/up/plan.ts';
 import { runUp, type UpArguments } from '../../../node/cli/up/up-command.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
-import { MAIN, picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
+import { MAIN, picketOutput, runPicket, startPicket } from '../../helpers/commands/run-picket.ts';
 import { freeBasePort } from '../../helpers/commands/up.ts';
 import { Mirror } from '../../helpers/mqtt/mirror.ts';
 import { Listener } from '../../helpers/mqtt/mqtt.ts';
@@ -86,7 +86,19 @@ describe('picket up', () => {
     await mirror.until('the change', () => mirror.tree.znodes.get('/osgi')?.data === 'again');
     await mirror.stop();
 
-    const manual = startPicket(['server', dead.configFile]);
+    // `status` and `doctor` on a survivor both know how to start it.
+    const survivor = plan.peers.find((it) => it !== dead) ?? assert.fail();
+    const advice = await until('the advice', WAIT_MS, async () => {
+      const { stdout } = await runPicket([
+        'status',
+        '--server',
+        `127.0.0.1:${survivor.clientPort}`,
+      ]);
+      return /is offline\.\n.*start it:\n {4}picket (.*)/.exec(stdout)?.[1];
+    });
+    const diagnosis = await runPicket(['doctor', survivor.configFile]);
+    assert.ok(diagnosis.stdout.includes(`start it: picket ${advice}`), diagnosis.stdout);
+    const manual = startPicket(advice.split(' '));
     context.after(() => manual.stop());
     await first.waitFor(new RegExp(`server ${dead.sid} is back`), WAIT_MS);
     assert.deepEqual(await first.stop('SIGINT'), { code: 0, signal: null });

@@ -244,24 +244,32 @@ test('a successor without the cluster key stops nobody', async (t) => {
   assert.equal(fs.existsSync(fileOf(ensemble, 2, 'data/superseded')), false);
 });
 
-test('if both sides of a recovery have served, both report a split brain', async (t) => {
-  const ensemble = await start(t);
+test('in a split brain, every board names the whole side that must stop', async (t) => {
+  const ensemble = await start(t, [], 5);
   const { ensembleId: oldId } = await awaitBoards(ensemble, 1);
-  await recoverFirst(ensemble);
-  await startAll(ensemble, [2, 3]);
-  await writeTo(ensemble, [2, 3], '/old');
+  await killAll(ensemble, [1, 2, 3, 4, 5]);
+  const off = ['--off', 'server.2,server.3,server.4,server.5', '--yes'];
+  assertExit(await recover(fileOf(ensemble, 1), off), ok, /now belongs/);
+  await startAll(ensemble, [2, 3, 4, 5]);
+  await writeTo(ensemble, [2, 3, 4, 5], '/old');
   await ensemble.restart(1);
-  const report = new RegExp(`^Unhealthy.* split brain.* stop the servers of ${oldId}`);
-  for (const sid of [1, 2]) {
-    const { code, output } = await awaitStatus(ensemble, sid, report);
+  const remedy = `stop servers 2, 3, 4 and 5, because a recovery has replaced ${oldId}`;
+  for (const sid of [1, 2, 5]) {
+    const { code, output } = await awaitStatus(ensemble, sid, new RegExp(`^Unhealthy.* ${remedy}`));
     assert.equal(code, ExitCode.impaired);
-    assert.doesNotMatch(output, /set-aside/);
+    assert.doesNotMatch(output, /set-aside|is offline/);
+  }
+  for (const sid of [1, 2]) {
     await awaitFirstFinding({ file: fileOf(ensemble, sid) }, 'split-brain', /both accept writes/);
     const server = { host: '127.0.0.1', port: ensemble.server(sid).clientPort, timeoutMs: WAIT_MS };
     assert.match((await sendFourLetterWord('mntr', server)) ?? '', /^zk_split_brain\t1$/m);
   }
   assert.deepEqual(await listRoot(ensemble, 3), ['all', 'old']);
-  await killAll(ensemble, [2, 3]);
+  await killAll(ensemble, [2]);
+  const { stdout } = await runPicket(['doctor', fileOf(ensemble, 2)]);
+  assert.match(stdout, /keep that side stopped/);
+  assert.doesNotMatch(stdout, /start it/);
+  await killAll(ensemble, [3, 4, 5]);
   await awaitStatus(ensemble, 1, /^Healthy/);
 });
 

@@ -2,10 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import {
-  picketInvocation,
-  withPicketInvocation,
-} from '../../../node/management/command/invocation.ts';
+import { picketInvocation } from '../../../node/management/command/invocation.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const root = fs.realpathSync(tempDir());
@@ -59,14 +56,4 @@ test('uses the quoted path of the program in a clone', () => {
   assert.equal(resolveCommand(cloneProgram, 'a clone'), 'node deploy/bin/picket.js');
   assert.equal(resolveCommand(cloneProgram, 'a clone/deploy'), 'node bin/picket.js');
   assert.equal(resolveCommand(cloneProgram, 'project'), `node '${cloneProgram}'`);
-});
-
-test('rewrites the commands in a text and leaves other words unchanged', () => {
-  const command = picketInvocation();
-  assert.equal(
-    withPicketInvocation('`picket check FILE` says; picket import A'),
-    `\`${command} check FILE\` says; ${command} import A`,
-  );
-  const unrelatedText = 'picket is up; /var/lib/picket server; picket-zk up';
-  assert.equal(withPicketInvocation(unrelatedText), unrelatedText);
 });

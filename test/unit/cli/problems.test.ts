@@ -1,8 +1,9 @@
 /** The list of problems and the verdict that `status`, `doctor` and the web UI share. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
-import { splitCommands } from '../../../node/core/boards/finding.ts';
+import type { Advice } from '../../../node/core/boards/board-format.ts';
 import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
 import { assess } from '../../../node/ensemble/ensemble-status.ts';
 import { findProblems } from '../../../node/ensemble/health/problems.ts';
@@ -28,8 +29,8 @@ function assessOf(first: Fields, others: Record<number, Fields> = {}) {
 }
 
 function commandsOf(first: Fields, others?: Record<number, Fields>): string[] {
-  const [{ remedy = '' } = {}] = judge(assessOf(first, others)).findings;
-  return splitCommands(remedy).flatMap(({ command }) => command ?? []);
+  const [{ steps = [] } = {}] = judge(assessOf(first, others)).findings;
+  return steps.flatMap(({ command }) => command ?? []);
 }
 
 const certificates = [{ key: 'ssl.keyStore.location', subject: 'CN=a', expiresAtMs: 1e9 + 1 }];
@@ -119,4 +120,41 @@ test('only doctor names the servers that are too old to report their access sett
   );
   assert.match(findProblems(assessment.reports)[0]?.text ?? '', /servers 2 and 3 .*not compared/);
   assert.deepEqual(judge(assessment).findings, []);
+});
+
+test('the advice for a full tree never exceeds what the smallest board can copy', () => {
+  const mib = 2 ** 20;
+  const tree = (bytes: number, copyBytesMax?: number): Fields => ({
+    tree: {
+      bytes: bytes * mib,
+      bytesMax: bytes * mib,
+      ...(copyBytesMax && { copyBytesMax: copyBytesMax * mib }),
+    },
+  });
+  const advise = (bytes: number, smallest?: number): string[] =>
+    commandsOf(tree(bytes, 377), { 2: tree(bytes, 377), 3: tree(bytes, smallest) });
+  assert.deepEqual(advise(100, 172), [`sudo picket config set picket.tree.bytesMax=${150 * mib}`]);
+  assert.deepEqual(advise(130, 172), [`sudo picket config set picket.tree.bytesMax=${172 * mib}`]);
+  assert.deepEqual(advise(172, 172), []);
+  // An older server does not report its memory, and neither does one that is down.
+  assert.deepEqual(advise(100), []);
+  assert.deepEqual(commandsOf(tree(100, 377), { 2: tree(100, 377) }), []);
+  const assessment = assessOf(tree(172, 172));
+  assert.equal(assessment.status.state, 'well');
+  assert.match(judge(assessment).text, /^The tree is full: writes that add data fail/);
+});
+
+test("an obstacle keeps its steps, and an older server's keeps its text", () => {
+  const steps = [{ text: 'run', board: 'each', command: 'picket doctor' }] as const;
+  const stepsOf = (obstacle: Advice) => {
+    const third = { leaderSid: null, waitsFor: 'r', isFounding: false, obstacle };
+    const { findings } = judge(assessOf({}, { 3: third }));
+    return findings.map(({ remedy, steps }) => [remedy, steps?.length]);
+  };
+  assert.deepEqual(stepsOf({ reason: 'r', remedy: 'x', steps }), [
+    ['run on each board: picket doctor', 1],
+  ]);
+  assert.deepEqual(stepsOf({ reason: 'r', remedy: 'wait' }), [
+    ['on the board of server 3, wait', undefined],
+  ]);
 });
