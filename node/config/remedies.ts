@@ -13,6 +13,8 @@ export interface Site {
   readonly isFromUp?: true;
 }
 
+/** Stands for a zoo.cfg that only the user knows. */
+const ANY_FILE = 'FILE';
 const TAKES_FILE_ARGUMENT = /^(check|doctor|recover|server|set-aside)\b/;
 
 /** A command for the server with this zoo.cfg. Only root may change the package's files. */
@@ -20,7 +22,7 @@ export function boardCommand({ file }: Pick<Site, 'file'>, words: CommandWords):
   const absolute = path.resolve(file);
   if (absolute === CONFIG_DEFAULT) return picket(words, true);
   const option = TAKES_FILE_ARGUMENT.test(words) ? '' : '--config ';
-  return `${picket(words)} ${option}${shellQuote(absolute)}`;
+  return `${picket(words)} ${option}${file === ANY_FILE ? file : shellQuote(absolute)}`;
 }
 
 export function playbookCommand(playbook: string): string {
@@ -106,11 +108,14 @@ export function offlineRemedy(
     const file = path.join(site.file, '../..', `${sid}`, path.basename(site.file));
     return run(boardCommand({ file }, 'server'), 'start it');
   }
-  if (sharesMachine) return run(picket('doctor FILE'), `with the zoo.cfg of server ${sid}, run`);
+  const its = sharesMachine ? { ...site, file: ANY_FILE } : site;
+  const check = sharesMachine
+    ? `with the zoo.cfg of server ${sid}, run`
+    : 'check its power and network, and run there';
   return new Remedy(
-    run(boardCommand(site, 'doctor'), 'check its power and network, and run there'),
+    run(boardCommand(its, 'doctor'), check),
     // A new card could not copy the tree from anywhere.
-    ...(hasLeader ? [newCardRemedy(site).after('if its card is dead, ')] : []),
+    ...(hasLeader ? [newCardRemedy(its).after('if its card is dead, ')] : []),
   );
 }
 

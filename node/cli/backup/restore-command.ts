@@ -70,7 +70,7 @@ export interface RestoreOptions extends ManagedOptions {
   readonly yes: boolean;
 }
 
-const NAME_A_BACKUP = `Name a backup file. To convert a data directory of ZooKeeper, use ${picket('import')}`;
+const NAME_A_BACKUP = `Name a backup file. To convert ZooKeeper's data, use ${picket('import')}`;
 
 const NO_FORMER_DATA = `
 This board has no data from after the backup. If the ensemble has been restored or recovered since

@@ -74,7 +74,7 @@ export function* accessFindings({ config, user, unit }: LocalServer): Findings {
   }
   const denial = (action: string, remedy: string): Finding => {
     const text = `permission denied: the server's user ${user.name} cannot ${action}`;
-    const hint = `if the server runs as another user, run ${picket('doctor')} with sudo. Otherwise: `;
+    const hint = `if the server runs as another user, run ${picket('doctor', true)}. Otherwise: `;
     const mayBeOtherUser = user.isGuessed && process.getuid?.() !== 0;
     return finding('error', 'permissions', text, mayBeOtherUser ? hint + remedy : remedy);
   };

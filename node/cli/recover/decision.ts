@@ -105,7 +105,7 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const restored = all.filter((it) => it.isRestored).map(({ sid }) => sid);
   if (restored.length > 0 && all.some((it) => it.ensembleId !== null)) {
     const servers = formatServers(restored);
-    const remedy = `Restore it on the others too, or run ${picket('set-aside')} on ${servers} and retry`;
+    const remedy = `Restore it on the others too, or run ${picket('set-aside')} on ${servers}`;
     return refuse(`a backup was restored only on ${servers}`, remedy);
   }
 

@@ -122,7 +122,7 @@ fullRunTest('a dead card, and a new one that serves alone', async () => {
   await rejoin(
     c,
     a,
-    replace.map((it) => it.replace(a.file, c.file)),
+    replace.map((it) => it.replace('FILE', c.file)),
   );
   await awaitStatus(a, NO_PROBLEM);
 

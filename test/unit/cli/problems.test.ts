@@ -91,7 +91,10 @@ test('a standalone server at the address of a member gets the remedy of the inst
 
 test('a reported file name stays one argument of one command', () => {
   const site = { file: '/a b; rm c/zoo.cfg', installation: 'manual' } as const;
-  assert.deepEqual(commandsOf({ boards: WITHOUT_3, site }), ["picket doctor '/a b; rm c/zoo.cfg'"]);
+  const boards = WITHOUT_3.map((it) => ({ ...it, host: `board${it.sid}` }));
+  assert.deepEqual(commandsOf({ boards, site }), ["picket doctor '/a b; rm c/zoo.cfg'"]);
+  // On one machine, the offline server has another file.
+  assert.deepEqual(commandsOf({ boards: WITHOUT_3, site }), ['picket doctor FILE']);
 });
 
 test('lost boards that outnumber a recovered server do not blame it', () => {

@@ -13,7 +13,6 @@ import { LAGGING } from '../../../node/core/zab/leader/catch-up.ts';
 import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
 import { assess } from '../../../node/ensemble/ensemble-status.ts';
 import { judge } from '../../../node/ensemble/health/verdict.ts';
-import { picketInvocation } from '../../../node/management/command/invocation.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
@@ -166,7 +165,7 @@ describe('picket status output', () => {
       '',
       'Error: server 3 (board3.local) is offline.',
       '  Remedy: check its power and network, and run there:',
-      `    sudo ${picketInvocation()} doctor`,
+      '    sudo picket doctor',
       '  if its card is dead, see docs/operate/recovery.md, "Replacing a disk".',
     ]);
     assert.match(
