@@ -12,6 +12,7 @@ import type { Site } from '../config/remedies.ts';
 import { type BoardView, isServingRole } from '../core/boards/board-report.ts';
 import type { DomainFindings } from '../core/boards/domains.ts';
 import { NO_VOTE_RISK } from '../core/boards/failover-risks.ts';
+import { classifyMember } from '../core/boards/member-state.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.ts';
 import { relationOf } from '../core/zab/identity.ts';
@@ -168,6 +169,7 @@ function assembleStatus(
   );
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leadingSid ?? null;
+  const isHealthy = boards.every((it) => classifyMember(it).isHealthy) && !splitBrain;
   const explained = outsiders.map(({ sid, kind, reason, remedy }) => ({
     sid,
     kind,
@@ -175,12 +177,7 @@ function assembleStatus(
     remedy,
   }));
   return {
-    state:
-      leaderSid === null
-        ? 'noQuorum'
-        : boards.every(isHealthy) && !splitBrain
-          ? 'well'
-          : 'impaired',
+    state: leaderSid === null ? 'noQuorum' : isHealthy ? 'well' : 'impaired',
     toldBySid: view.askedSid,
     leaderSid,
     mayFail:
@@ -207,12 +204,6 @@ function assembleStatus(
     ...(view.heartbeat && { heartbeat: view.heartbeat }),
     ...(view.automaticVoters && { automaticVoters: view.automaticVoters }),
   };
-}
-
-/** Whether a voter counts toward the tolerated failures. A leader needs no new connections. */
-export function isDependable({ role, failoverRisk, onRestart, catchUp }: BoardStatus): boolean {
-  if (onRestart !== undefined || catchUp !== undefined) return false;
-  return role === 'leading' || (isServingRole(role) && failoverRisk === undefined);
 }
 
 /** For servers up to 0.5.0. Automatic voters are the mark of `picket init`, if not a sure one. */
@@ -342,11 +333,6 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
   return { ...status, rejoinsInMs };
 }
 
-function isHealthy({ role, health, failoverRisk, dataProblem, catchUp }: BoardStatus): boolean {
-  if (failoverRisk || dataProblem || catchUp) return false;
-  return isServingRole(role) && (health === 'sound' || health === null);
-}
-
 /**
  * Failures tolerated, for leaders that do not report it (ZooKeeper, older Picket). Null for a
  * hierarchical quorum.
@@ -355,7 +341,7 @@ function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): num
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;
   const verifier = majorityVerifier(voters.map(({ sid }) => sid));
-  const servingSids = voters.filter(isDependable).map(({ sid }) => sid);
+  const servingSids = voters.filter((it) => classifyMember(it).isDependable).map(({ sid }) => sid);
   const count = toleratedFailures(verifier, new Set(servingSids));
   return count < 0 ? null : count;
 }

@@ -2,12 +2,12 @@
  * Computes the state of an ensemble without one of its boards: the remaining voters, and the
  * failure that would then break the quorum.
  */
-import { isServingRole } from '../core/boards/board-report.ts';
 import { formatFailoverRisk } from '../core/boards/failover-risks.ts';
+import { classifyMember } from '../core/boards/member-state.ts';
 import { formatRestartRisk } from '../core/boards/self-care-format.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
 import { majorityVerifier } from '../core/zab/quorum-verifier.ts';
-import { type EnsembleStatus, isDependable } from './ensemble-status.ts';
+import type { EnsembleStatus } from './ensemble-status.ts';
 
 /** Servers whose joint failure would break the quorum, and their failure domain, if shared. */
 export interface FatalFailure {
@@ -43,14 +43,13 @@ export function computeRemainingQuorum(
 ): RemainingQuorum {
   const voters = status.boards.filter(({ isObserver }) => !isObserver);
   const isObserver = voters.every((board) => board.sid !== sid);
-  const others = voters.filter((board) => board.sid !== sid);
-  const dependable = others.filter(isDependable).map((board) => board.sid);
-  const serving = others.filter(({ role }) => isServingRole(role)).map((board) => board.sid);
-  const left = isConfirmedSpare ? serving : dependable;
-  const missing = others.filter(({ role }) => !isServingRole(role)).map((board) => board.sid);
-  const running = others
-    .filter(({ role }) => role === 'looking' || role === 'waiting')
-    .map((board) => board.sid);
+  const others = voters.flatMap((it) => (it.sid === sid ? [] : { ...it, ...classifyMember(it) }));
+  const sidsOf = (matches: (other: (typeof others)[number]) => boolean): number[] =>
+    others.filter(matches).map((it) => it.sid);
+  const dependable = sidsOf((it) => it.isDependable);
+  const left = isConfirmedSpare ? sidsOf((it) => it.isServing) : dependable;
+  const missing = sidsOf((it) => !it.isServing);
+  const running = sidsOf(({ role }) => role === 'looking' || role === 'waiting');
   const risks = others
     .filter((it) => !left.includes(it.sid))
     .flatMap((it) => [

@@ -40,7 +40,7 @@ export class HealthMonitor {
     const { last } = this;
     const ageMs = performance.now() - (last?.atMs ?? -Infinity);
     const valid = [...(last && ageMs < AGE_MS_MAX ? last.responses : [])].filter(
-      ([sid]) => stateOf(sid, own) === stateOf(sid, last?.own),
+      ([sid]) => digestOf(sid, own) === digestOf(sid, last?.own),
     );
     if (ageMs >= INTERVAL_MS || valid.length !== last?.responses.size) {
       this.pending ??= this.query(own).finally(() => {
@@ -90,7 +90,7 @@ export class HealthMonitor {
   }
 }
 
-function stateOf(sid: number, view: BrdsResponse | undefined): string {
+function digestOf(sid: number, view: BrdsResponse | undefined): string {
   const { role, health, dataProblem, catchUp } = view?.boards.find((it) => it.sid === sid) ?? {};
   return [view?.leaderSid, role, health, dataProblem, catchUp === undefined].join();
 }

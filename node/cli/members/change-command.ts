@@ -8,6 +8,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { boardCommand, playbookCommand, type Site } from '../../config/remedies.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
 import type { Domains } from '../../core/boards/domains.ts';
+import { classifyMember } from '../../core/boards/member-state.ts';
 import { ROLES_ARE_AUTOMATIC } from '../../core/boards/self-care-format.ts';
 import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
@@ -96,7 +97,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       const remedy = `first store its address with ${replaceCommand(located(promoted))}`;
       throw new CommandError(`server ${promoted.sid} has moved; ${remedy}`);
     }
-    const unreliable = actual.filter((it) => it.failoverRisk || it.onRestart).map(({ sid }) => sid);
+    const unreliable = actual.filter((it) => classifyMember(it).isAtRisk).map(({ sid }) => sid);
     const domains = new Map([...reportedDomains(actual), ...readDomains(local, joining)]);
     const risks = findRisks(current, online, steps, domains, unreliable);
     if (risks.length > 0 && !options.force) {

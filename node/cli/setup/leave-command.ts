@@ -6,6 +6,7 @@ import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { boardCommand } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
+import { classifyMember } from '../../core/boards/member-state.ts';
 import { invariant } from '../../core/invariant.ts';
 import {
   type Configuration,
@@ -239,7 +240,7 @@ function planRemoval(
       summary: `${removal.summary}, and gave its vote to server ${sid}`,
     };
   });
-  const unreliable = boards.filter((it) => it.failoverRisk || it.onRestart).map(({ sid }) => sid);
+  const unreliable = boards.filter((it) => classifyMember(it).isAtRisk).map(({ sid }) => sid);
   const risksOf = (step: Step): string[] =>
     findRisks(current, online, [step], reportedDomains(boards), unreliable);
   const best = [...swaps, removal].reduce((a, b) =>

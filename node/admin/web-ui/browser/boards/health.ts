@@ -1,5 +1,6 @@
 /** Maps board and ensemble health to a color and a label. */
-import { type BoardView, isServingRole } from '../../../../core/boards/board-report.ts';
+import type { BoardView } from '../../../../core/boards/board-report.ts';
+import { type Condition, classifyMember } from '../../../../core/boards/member-state.ts';
 import type { BoardsResponse } from '../../api-types.ts';
 
 /** Status colors (CSS classes), from most to least severe. */
@@ -11,6 +12,18 @@ export interface State {
   readonly title: string;
 }
 
+const STATES: Readonly<Record<Condition, State>> = {
+  stopped: { tone: 'bad', title: 'Stopped' },
+  offline: { tone: 'bad', title: 'Offline' },
+  catchingUp: { tone: 'warn', title: 'Catching up' },
+  waiting: { tone: 'warn', title: 'Waiting' },
+  degraded: { tone: 'warn', title: 'Degraded' },
+  looking: { tone: 'warn', title: 'Leaderless' },
+  unknown: { tone: 'unknown', title: 'Unknown' },
+  unreported: { tone: 'unknown', title: 'Online' },
+  healthy: { tone: 'good', title: 'Healthy' },
+};
+
 /**
  * A Picket leader sets `isSpare` (safe to take down) to true or false for every member. If it is
  * null for a board, that board is still joining or has been removed.
@@ -20,22 +33,10 @@ export function isNonMember({ isSpare }: BoardView, view: BoardsResponse): boole
   return isSpare === null && typeof leader?.isSpare === 'boolean';
 }
 
-/** Unknown health is not a fault: a ZooKeeper leader does not report on other servers. */
-export function stateOf(
-  { role, health, failoverRisk, dataProblem, catchUp }: BoardView,
-  { leaderSid }: BoardsResponse,
-): State {
-  if (catchUp && (role === 'looking' || isServingRole(role)))
-    return { tone: 'warn', title: 'Catching up' };
-  if (health === 'failed') return { tone: 'bad', title: 'Stopped' };
-  if (role === 'offline') return { tone: 'bad', title: 'Offline' };
-  if (role === null && leaderSid === null) return { tone: 'bad', title: 'Unreachable' };
-  if (role === 'waiting') return { tone: 'warn', title: 'Waiting' };
-  if (health === 'degraded' || failoverRisk || dataProblem)
-    return { tone: 'warn', title: 'Degraded' };
-  if (role === 'looking') return { tone: 'warn', title: 'Leaderless' };
-  if (health === null) return { tone: 'unknown', title: role === null ? 'Unknown' : 'Online' };
-  return { tone: 'good', title: 'Healthy' };
+export function stateOf(board: BoardView, { leaderSid }: Pick<BoardsResponse, 'leaderSid'>): State {
+  const { condition } = classifyMember(board);
+  const isUnreachable = board.role === null && leaderSid === null && condition !== 'stopped';
+  return isUnreachable ? { tone: 'bad', title: 'Unreachable' } : STATES[condition];
 }
 
 export function ensembleHealth({ health }: BoardsResponse): State & { readonly text: string } {
