@@ -26,9 +26,9 @@ export interface SpareAnswer extends RemainingQuorum {
 }
 
 export type SpareOutcome =
-  | { readonly kind: 'answered'; readonly answer: SpareAnswer }
+  | { readonly kind: 'answered'; readonly answer: SpareAnswer; readonly status: EnsembleStatus }
   /** `problem` is a user-facing sentence without a final period. */
-  | { readonly kind: 'noSuchBoard'; readonly problem: string }
+  | { readonly kind: 'noSuchBoard'; readonly problem: string; readonly hasLeader: boolean }
   /** A server responded, but reports only on itself: ZooKeeper or an earlier Picket. */
   | { readonly kind: 'unsupported' }
   | NoResponse;
@@ -39,35 +39,31 @@ export async function querySpare(name: string, hosts: readonly Endpoint[]): Prom
   if (answer.kind === 'noResponse') return answer;
   if (answer.kind === 'srvr') return { kind: 'unsupported' };
   const target = resolveBoardName(name, answer.boards.boards);
-  if (typeof target === 'string') return { kind: 'noSuchBoard', problem: target };
+  if (typeof target === 'string')
+    return { kind: 'noSuchBoard', problem: target, hasLeader: answer.boards.leaderSid !== null };
   const { response, status } = await fetchLatestView(server, answer.boards);
   const board = status.boards.find(({ sid }) => sid === target.sid);
   if (board === undefined) return { kind: 'unsupported' };
-  return { kind: 'answered', answer: decide(board, response, status) };
-}
-
-interface EnsembleSnapshot {
-  readonly response: BrdsResponse;
-  readonly status: EnsembleStatus;
+  return { kind: 'answered', answer: decide(board, response, status), status };
 }
 
 /** Queries the leader, because a follower's view of the boards may be slightly stale. */
-async function fetchLatestView(server: Endpoint, first: BrdsResponse): Promise<EnsembleSnapshot> {
-  const status = await queryEnsembleStatus(first, server);
-  const leader = status.boards.find(({ sid }) => sid === status.leaderSid);
-  if (leader === undefined || leader.sid === first.askedSid) return { response: first, status };
+async function fetchLatestView(server: Endpoint, first: BrdsResponse) {
+  const survey = async (response: BrdsResponse) => ({
+    response,
+    status: await queryEnsembleStatus(response, server),
+  });
+  const known = await survey(first);
+  const leader = known.status.boards.find(({ sid }) => sid === known.status.leaderSid);
+  if (leader === undefined || leader.sid === first.askedSid) return known;
   const latest = await queryServer(endpointOf(leader, first, server));
-  if (latest.kind === 'boards' && latest.boards.askedSid === leader.sid) {
-    return {
-      response: latest.boards,
-      status: await queryEnsembleStatus(latest.boards, server),
-    };
-  }
-  if (latest.kind === 'srvr') return { response: first, status };
+  if (latest.kind === 'boards' && latest.boards.askedSid === leader.sid)
+    return await survey(latest.boards);
+  if (latest.kind === 'srvr') return known;
   // The leader may have died. Query the first server again, which would have noticed by now.
   const retry = await queryServer(server);
-  if (retry.kind !== 'boards') return { response: first, status: { ...status, leaderSid: null } };
-  return { response: retry.boards, status: await queryEnsembleStatus(retry.boards, server) };
+  if (retry.kind === 'boards') return await survey(retry.boards);
+  return { ...known, status: { ...known.status, leaderSid: null } };
 }
 
 function decide(board: BoardStatus, response: BrdsResponse, status: EnsembleStatus): SpareAnswer {

@@ -1,8 +1,7 @@
 /** Asks whether the ensemble can do without this board's server, and whether waiting can help. */
 import type { Endpoint } from '../../client/transport.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
-import { queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
-import { queryAny } from '../../ensemble/query-any.ts';
+import type { EnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { querySpare, type SpareAnswer } from '../../ensemble/spare-answer.ts';
 import { formatSpareAnswer } from '../spare/spare-text.ts';
 
@@ -22,15 +21,18 @@ export async function findObstacle(
   waitedMs: number,
 ): Promise<Obstacle | undefined> {
   const outcome = await querySpare(String(sid), hosts);
-  if (outcome.kind === 'noSuchBoard') return await findObstacleToOutsider(sid, hosts);
+  if (outcome.kind === 'noSuchBoard') {
+    if (outcome.hasLeader) return undefined;
+    return { text: `no leader confirms that server ${sid} is not a member`, mayPass: true };
+  }
   if (outcome.kind !== 'answered')
     return { text: 'no server reports the state of the ensemble', mayPass: true };
-  const { answer } = outcome;
+  const { answer, status } = outcome;
   if (answer.isSpare) return undefined;
   const text = formatSpareAnswer(answer).replace(/^No\. (.)(.*)\.$/s, (_, first, rest) => {
     return `${first.toLowerCase()}${rest}`;
   });
-  return { text, mayPass: await mayPass(answer, hosts, waitedMs) };
+  return { text, mayPass: mayPass(answer, status, waitedMs) };
 }
 
 /** Whether the leader counts this server as serving; undefined if there is no leader. */
@@ -43,24 +45,13 @@ export async function isCounted(
   return isServingRole(outcome.answer.role);
 }
 
-async function findObstacleToOutsider(
-  sid: number,
-  hosts: readonly Endpoint[],
-): Promise<Obstacle | undefined> {
-  const { response } = await queryAny(hosts);
-  if (response.kind === 'boards' && response.boards.leaderSid !== null) return undefined;
-  return { text: `no leader confirms that server ${sid} is not a member`, mayPass: true };
-}
-
-async function mayPass(
+function mayPass(
   { sid, leaderSid, fatalDamage, needed, risks }: SpareAnswer,
-  hosts: readonly Endpoint[],
+  { boards, automaticVoters }: EnsembleStatus,
   waitedMs: number,
-): Promise<boolean> {
+): boolean {
   if (fatalDamage !== undefined) return false;
-  const { server, response } = await queryAny(hosts);
-  if (leaderSid === null || response.kind !== 'boards') return true;
-  const { boards, automaticVoters } = await queryEnsembleStatus(response.boards, server);
+  if (leaderSid === null) return true;
   const others = boards.filter((it) => it.sid !== sid);
   const mayServe = others.filter(
     (it) => it.role !== 'offline' || (it.forMs ?? waitedMs) < REBOOT_MS,
