@@ -165,7 +165,7 @@ function assembleStatus(
   const boards = [...view.boards, ...unlistedBoards].map((board) =>
     outsiders.some(({ sid }) => sid === board.sid)
       ? asOffline(withDuration(board, view.timeMs))
-      : withCatchUp(buildBoardStatus(board, view, responses), views),
+      : describeMember(board, view, responses, views),
   );
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leadingSid ?? null;
@@ -270,6 +270,20 @@ function needsQuery({ sid, role, health }: BoardView, first: BrdsResponse): bool
   return first.previousIds !== undefined || first.mqtt !== undefined;
 }
 
+/** Combines what `view` reports about a member with its own response, and with the other `views`. */
+export function describeMember(
+  board: BoardView,
+  view: BrdsResponse,
+  responses: Responses,
+  views: readonly BrdsResponse[],
+): BoardStatus {
+  const status = buildBoardStatus(board, view, responses);
+  // The leader knows more about a copy than its receiver, even before it serves.
+  const reports = views.flatMap(({ askedSid, boards }) => (askedSid === board.sid ? [] : boards));
+  const catchUp = reports.find((it) => it.sid === board.sid && it.catchUp)?.catchUp;
+  return catchUp === undefined || isServingRole(status.role) ? status : { ...status, catchUp };
+}
+
 function buildBoardStatus(board: BoardView, view: BrdsResponse, responses: Responses): BoardStatus {
   const response = responses.get(board.sid);
   if (response?.kind === 'boards') {
@@ -311,19 +325,8 @@ function roleInView({ sid, role }: BoardView, view: BrdsResponse): BoardView['ro
   return role === 'looking' ? null : role;
 }
 
-/** The leader knows more about a copy than its receiver, even before it serves. */
-export function findCatchUp(sid: number, views: readonly BrdsResponse[]): string | undefined {
-  const reports = views.flatMap(({ askedSid, boards }) => (askedSid === sid ? [] : boards));
-  return reports.find((it) => it.sid === sid && it.catchUp)?.catchUp;
-}
-
 function isCatchingUp({ askedSid, boards }: BrdsResponse): boolean {
   return boards.some(({ sid, catchUp }) => sid === askedSid && catchUp !== undefined);
-}
-
-function withCatchUp(status: BoardStatus, views: readonly BrdsResponse[]): BoardStatus {
-  const catchUp = findCatchUp(status.sid, views);
-  return catchUp === undefined || isServingRole(status.role) ? status : { ...status, catchUp };
 }
 
 function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: number): BoardStatus {

@@ -1,7 +1,6 @@
 /** Turns doctor's survey into the reports from which `findProblems` judges the ensemble. */
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { sharedSettings } from '../../config/config-text.ts';
-import { findCatchUp } from '../../ensemble/ensemble-status.ts';
 import type { Reports } from '../../ensemble/health/reports.ts';
 import { findOutsiders, type Profile, withoutRefusalsBy } from '../../ensemble/outsiders.ts';
 import { softwareOf } from '../../ensemble/query-server.ts';
@@ -41,14 +40,14 @@ export async function collectReports(
   const survey = { ...whole, members, ...indexViews(views) };
   const sids = new Set([...survey.views.keys(), ...members.map(({ sid }) => sid)]);
   const boards = [...sids].flatMap((sid): Reports['boards'] => {
-    const [board, catchUp] = [boardOf(survey, sid), findCatchUp(sid, views)];
+    const board = boardOf(survey, sid);
     if (board === undefined) return [];
     // `picket check` covers this board's files, unless the server sees other mounts.
     const isChecked = sid === local.sid && {
       certificates: [],
       ...(findVolatileData(config).length > 0 && { volatileStorage: '' }),
     };
-    return [{ ...board, ...isChecked, ...(catchUp && { catchUp }) }];
+    return [{ ...board, ...isChecked }];
   });
   const mayRun = (sid: number): boolean => {
     const { ports, contact, isLookupUnfinished } = members.find((it) => it.sid === sid) ?? {};

@@ -7,8 +7,9 @@ import { isIP } from 'node:net';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
-import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { type BoardStatus, describeMember } from '../../ensemble/ensemble-status.ts';
 import { leaderViewOf } from '../../ensemble/health/reports.ts';
 import { type PortState, probePort } from '../../ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
@@ -104,10 +105,18 @@ export function hasResponded(contact: Contact | undefined): boolean {
   return contact !== undefined && contact.response.kind !== 'noResponse';
 }
 
-/** The state of board `sid`, as reported by its own server, or else by another server. */
-export function boardOf({ views, leaderView }: Survey, sid: number): BoardView | undefined {
-  const [anyView] = views.values();
-  return (views.get(sid) ?? leaderView ?? anyView)?.boards.find((board) => board.sid === sid);
+/** The state of board `sid`, as in `picket status`. The probes judge a server that is silent. */
+export function boardOf(survey: Survey, sid: number): BoardStatus | undefined {
+  const views = [...survey.views.values()];
+  const own = survey.views.get(sid);
+  const view = own ?? survey.leaderView ?? views[0];
+  const board = view?.boards.find((it) => it.sid === sid);
+  if (view === undefined || board === undefined) return undefined;
+  const responses = new Map<number, StatusResponse>();
+  const response = survey.members.find((it) => it.sid === sid)?.contact?.response;
+  if (own) responses.set(sid, { kind: 'boards', boards: own });
+  else if (response?.kind === 'srvr' && board.role === null) responses.set(sid, response);
+  return describeMember(board, view, responses, views);
 }
 
 /** Whether every member serves, and is reachable from here. */
