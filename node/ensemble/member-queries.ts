@@ -5,12 +5,15 @@ import { sendFourLetterWord } from '../client/four-letter-word.ts';
 import { parseSrvr } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { isServingRole } from '../core/boards/board-report.ts';
+import { classifyMember } from '../core/boards/member-state.ts';
+import { toleratedFailures } from '../core/boards/spare.ts';
 import type { Configuration } from '../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../core/zab/membership/server-line.ts';
 import type { LookupError } from '../names/lookup-error.ts';
 import { findLookupError } from '../names/resolver.ts';
+import { assess } from './ensemble-status.ts';
 import { probePort } from './probe-port.ts';
-import { queryServer } from './query-server.ts';
+import { queryServer, type StatusResponse, srvrOf } from './query-server.ts';
 import { endpointOf } from './reported-members.ts';
 
 export interface Report {
@@ -18,11 +21,12 @@ export interface Report {
   /** Undefined unless the server has a leader. */
   readonly mode: string | undefined;
   readonly zxid: number;
+  readonly response: StatusResponse;
   /** Undefined for a ZooKeeper server. */
   readonly boards: BrdsResponse | undefined;
   /** The query for `boards` got no response, so this may be a Picket server that just stopped. */
   readonly isIncomplete: boolean;
-  readonly lookupError?: LookupError;
+  readonly lookupError: LookupError | undefined;
 }
 
 const QUERY_TIMEOUT_MS = 2000;
@@ -52,18 +56,37 @@ export class MemberQueries {
     );
   }
 
-  /**
-   * The members that are serving. Excludes followers that lost their data and may not vote yet
-   * (core/zab/amnesia.ts), because they do not count toward a quorum.
-   */
-  async findOnline({ servers }: Configuration): Promise<Set<number>> {
-    const reports = await Promise.all(servers.map((server) => this.queryMember(server)));
-    const online = servers.filter(({ sid }, index) => {
-      const { mode, boards } = reports[index] ?? {};
-      const lacksVote = mode === 'follower' && boards?.hasVote === false;
-      return mode !== undefined && (boards?.askedSid ?? sid) === sid && !lacksVote;
-    });
-    return new Set(online.map(({ sid }) => sid));
+  /** Classifies the members as `picket status` does, but tries every address known for each. */
+  async survey({ servers, verifier }: Configuration, leader: Endpoint) {
+    const [{ boards: view }, ...all] = await Promise.all([
+      queryEndpoint(leader),
+      ...servers.map(async (it) => ({ sid: it.sid, ...(await this.queryMember(it)) })),
+    ]);
+    const reports = all.filter(({ sid, boards }) => (boards?.askedSid ?? sid) === sid);
+    const responses = new Map(reports.map(({ sid, response }) => [sid, response]));
+    const first = view ?? reports.find((it) => it.boards && it.mode === 'follower')?.boards;
+    const status = first && assess(first, responses, Date.now()).status;
+    const sidsThat = (trait: 'isServing' | 'isDependable' | 'isAtRisk'): number[] =>
+      servers.flatMap(({ sid }) => {
+        const board = status?.boards.find((it) => it.sid === sid);
+        const { role } = srvrOf(responses.get(sid));
+        return classifyMember(board ?? { role, health: null })[trait] ? sid : [];
+      });
+    const serving = sidsThat('isServing');
+    // A follower that has lost its data may not vote yet: see core/zab/amnesia.ts.
+    const confirmed = reports.filter(
+      ({ mode, boards }) =>
+        mode !== undefined && (mode !== 'follower' || boards?.hasVote !== false),
+    );
+    return {
+      /** Undefined for a ZooKeeper leader. */
+      view,
+      serving,
+      /** What a change of members may rely on. The leader learns of a failure only later. */
+      online: new Set(serving.filter((sid) => confirmed.some((it) => it.sid === sid))),
+      atRisk: sidsThat('isAtRisk'),
+      mayFail: status?.mayFail ?? toleratedFailures(verifier, new Set(sidsThat('isDependable'))),
+    };
   }
 
   /** Queries the server that this line leads to. */
@@ -109,25 +132,20 @@ export class MemberQueries {
 
 export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
   const lookupError = await findLookupError(endpoint.host);
-  if (lookupError !== undefined)
-    return {
-      endpoint,
-      mode: undefined,
-      zxid: 0,
-      boards: undefined,
-      isIncomplete: true,
-      lookupError,
-    };
-  const [text, response] = await Promise.all([
-    sendFourLetterWord('srvr', { ...endpoint, timeoutMs: QUERY_TIMEOUT_MS }),
-    queryServer(endpoint),
-  ]);
+  const [text, response]: [string, StatusResponse] = lookupError
+    ? ['', { kind: 'noResponse' }]
+    : await Promise.all([
+        sendFourLetterWord('srvr', { ...endpoint, timeoutMs: QUERY_TIMEOUT_MS }),
+        queryServer(endpoint),
+      ]);
   const { mode, role, zxid } = parseSrvr(text);
   return {
     endpoint,
     mode: isServingRole(role) ? mode : undefined,
     zxid,
+    response,
     boards: response.kind === 'boards' ? response.boards : undefined,
     isIncomplete: response.kind === 'noResponse',
+    lookupError,
   };
 }

@@ -8,13 +8,11 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { boardCommand, playbookCommand, type Site } from '../../config/remedies.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
 import type { Domains } from '../../core/boards/domains.ts';
-import { classifyMember } from '../../core/boards/member-state.ts';
 import { ROLES_ARE_AUTOMATIC } from '../../core/boards/self-care-format.ts';
 import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { MembershipProblem, parseMembership } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
-import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
 import { picket } from '../../formats/picket-command.ts';
 import { type Client, isError } from '../../library/index.ts';
@@ -77,8 +75,8 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     await ensemble.withClient(leader, (client) => checkPermission(client, site));
     if (joining !== undefined && joining.sid === request.leaving)
       await awaitSwapFound(ensemble, current, joining, options.wait);
-    const online = await ensemble.findOnline(current);
-    const { boards: actual = [], automaticVoters } = (await queryEndpoint(leader)).boards ?? {};
+    const { online, atRisk, view } = await ensemble.survey(current, leader);
+    const { boards: actual = [], automaticVoters } = view ?? {};
     const base = withSwappedHosts(
       current,
       joining,
@@ -97,9 +95,8 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       const remedy = `first store its address with ${replaceCommand(located(promoted))}`;
       throw new CommandError(`server ${promoted.sid} has moved; ${remedy}`);
     }
-    const unreliable = actual.filter((it) => classifyMember(it).isAtRisk).map(({ sid }) => sid);
     const domains = new Map([...reportedDomains(actual), ...readDomains(local, joining)]);
-    const risks = findRisks(current, online, steps, domains, unreliable);
+    const risks = findRisks(current, online, steps, domains, atRisk);
     if (risks.length > 0 && !options.force) {
       throw new CommandError(
         `${risks.join('; ')}. To go ahead anyway, add --force`,

@@ -248,7 +248,7 @@ async function mayVote(board: LocalBoard, ensemble: EnsembleAccess): Promise<boo
 /** Makes the second and the third board voters, with the steps of `picket members promote`. */
 async function promote(ensemble: EnsembleAccess, own: ServerSpec, waitMs: number): Promise<void> {
   for (;;) {
-    const { current } = await ensemble.findLeader();
+    const { current, leader } = await ensemble.findLeader();
     const listed = findServer(current, own.sid);
     if (listed !== undefined && !isSameAddress(listed, own))
       throw new CommandError(
@@ -259,11 +259,8 @@ async function promote(ensemble: EnsembleAccess, own: ServerSpec, waitMs: number
     if (listed?.role === 'participant' || (listed !== undefined && !isNeeded)) return;
     // The second board is briefly not a member: see planPromotion.
     const joining = { ...own, role: isNeeded ? 'participant' : 'observer' } as const;
-    const [step] = planChange(
-      current,
-      await ensemble.findOnline(current),
-      listed ? { promoted: own.sid } : { joining },
-    );
+    const { online } = await ensemble.survey(current, leader);
+    const [step] = planChange(current, online, listed ? { promoted: own.sid } : { joining });
     if (step === undefined) return;
     await awaitCaughtUp(ensemble, listed ?? joining, false, waitMs);
     await awaitDialable(ensemble, own, waitMs);

@@ -6,7 +6,6 @@ import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { boardCommand } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
-import { classifyMember } from '../../core/boards/member-state.ts';
 import { invariant } from '../../core/invariant.ts';
 import {
   type Configuration,
@@ -131,8 +130,8 @@ async function removeMember(board: LocalBoard, isForced: boolean): Promise<strin
     const listed = findServer(current, own.sid);
     if (listed === undefined || !isSameAddress(listed, own)) return;
     await refuseClone(board, leader);
-    const online = await ensemble.findOnline(current);
-    const step = planRemoval(current, own.sid, online, view, isForced);
+    const { online, atRisk } = await ensemble.survey(current, leader);
+    const step = planRemoval(current, own.sid, online, atRisk, view, isForced);
     board.update(current.servers);
     await ensemble.commit(step.members, current.configVersion);
     notify(board.command, step.summary);
@@ -213,6 +212,7 @@ function planRemoval(
   current: Configuration,
   leaving: number,
   online: ReadonlySet<number>,
+  atRisk: readonly number[],
   view: BrdsResponse | undefined,
   isForced: boolean,
 ): Step {
@@ -240,9 +240,8 @@ function planRemoval(
       summary: `${removal.summary}, and gave its vote to server ${sid}`,
     };
   });
-  const unreliable = boards.filter((it) => classifyMember(it).isAtRisk).map(({ sid }) => sid);
   const risksOf = (step: Step): string[] =>
-    findRisks(current, online, [step], reportedDomains(boards), unreliable);
+    findRisks(current, online, [step], reportedDomains(boards), atRisk);
   const best = [...swaps, removal].reduce((a, b) =>
     risksOf(b).length < risksOf(a).length ? b : a,
   );

@@ -8,11 +8,9 @@ import { boardCommand } from '../../config/remedies.ts';
 import { toleranceText } from '../../core/boards/board-format.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatCriticalDomain, formatServers } from '../../core/boards/domains.ts';
-import { toleratedFailures } from '../../core/boards/spare.ts';
 import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { sidsWithRole } from '../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
-import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -78,21 +76,19 @@ export async function awaitOwnServer(
 export async function summarize(board: LocalBoard, ensemble: EnsembleAccess): Promise<string[]> {
   const read = board.read();
   const { current, leader } = await ensemble.findLeader();
-  const [online, { boards }] = await Promise.all([
-    ensemble.findOnline(current),
-    queryEndpoint(leader),
-  ]);
+  const { serving, mayFail, view: boards } = await ensemble.survey(current, leader);
   const voters = sidsWithRole(current.servers, 'participant');
   const observers = sidsWithRole(current.servers, 'observer');
-  const offline = [...voters, ...observers].filter((sid) => !online.has(sid));
-  const mayGrow = voters.length < read.config.voters.max && online.size >= read.config.voters.max;
+  const offline = [...voters, ...observers].filter((sid) => !serving.includes(sid));
+  const { max } = read.config.voters;
+  const mayGrow = voters.length < max && serving.length >= max;
   // The leader may not have this board's report yet.
   const domains = new Map([...reportedDomains(boards?.boards ?? []), ...read.config.domains]);
   const sentences = [
     `Voters: ${formatServers(voters)}.`,
     observers.length > 0 && `Observers: ${formatServers(observers)}.`,
     offline.length > 0 && `Offline: ${formatServers(offline)}.`,
-    toleranceText(Math.max(0, toleratedFailures(current.verifier, online))),
+    toleranceText(Math.max(0, mayFail)),
     voters.length === 2 && 'Both voters are needed until a third board joins.',
     mayGrow && 'The leader promotes eligible observers within a minute.',
   ];
