@@ -91,6 +91,7 @@ export type Responses = ReadonlyMap<number, StatusResponse>;
 
 /** For a board that the leader reports as offline, which is probably switched off. */
 const OFFLINE_TIMEOUT_MS = 1000;
+const OFFLINE = { role: 'offline', health: null, reason: '', sinceMs: null } as const;
 
 /** `first` is the `brds` response of `server`, the server that was queried first. */
 export async function queryEnsembleStatus(
@@ -164,7 +165,7 @@ function assembleStatus(
   const unlistedBoards = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
   const boards = [...view.boards, ...unlistedBoards].map((board) =>
     outsiders.some(({ sid }) => sid === board.sid)
-      ? asOffline(withDuration(board, view.timeMs))
+      ? withDuration({ ...board, ...OFFLINE }, view.timeMs)
       : describeMember(board, view, responses, views),
   );
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
@@ -216,10 +217,6 @@ function guessSite({ settings = {} }: BrdsResponse): Site {
 
 function viewsOf(responses: Iterable<StatusResponse | undefined>): BrdsResponse[] {
   return [...responses].flatMap((it) => (it?.kind === 'boards' ? it.boards : []));
-}
-
-function asOffline(board: BoardStatus): BoardStatus {
-  return { ...board, role: 'offline', health: null, reason: '', forMs: null };
 }
 
 function findExpiring(

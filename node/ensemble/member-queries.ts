@@ -13,7 +13,7 @@ import type { LookupError } from '../names/lookup-error.ts';
 import { findLookupError } from '../names/resolver.ts';
 import { assess } from './ensemble-status.ts';
 import { probePort } from './probe-port.ts';
-import { queryServer, type StatusResponse, srvrOf } from './query-server.ts';
+import { QUERY_TIMEOUT_MS, queryServer, type StatusResponse, srvrOf } from './query-server.ts';
 import { endpointOf } from './reported-members.ts';
 
 export interface Report {
@@ -21,15 +21,12 @@ export interface Report {
   /** Undefined unless the server has a leader. */
   readonly mode: string | undefined;
   readonly zxid: number;
+  /** Without a response, despite a `mode`, this may be a Picket server that just stopped. */
   readonly response: StatusResponse;
   /** Undefined for a ZooKeeper server. */
   readonly boards: BrdsResponse | undefined;
-  /** The query for `boards` got no response, so this may be a Picket server that just stopped. */
-  readonly isIncomplete: boolean;
   readonly lookupError: LookupError | undefined;
 }
-
-const QUERY_TIMEOUT_MS = 2000;
 
 export class MemberQueries {
   readonly hosts: readonly Endpoint[];
@@ -74,16 +71,14 @@ export class MemberQueries {
       });
     const serving = sidsThat('isServing');
     // A follower that has lost its data may not vote yet: see core/zab/amnesia.ts.
-    const confirmed = reports.filter(
-      ({ mode, boards }) =>
-        mode !== undefined && (mode !== 'follower' || boards?.hasVote !== false),
-    );
+    const voting = reports.filter((it) => it.mode !== 'follower' || it.boards?.hasVote !== false);
+    const online = voting.filter(({ sid, mode }) => mode && serving.includes(sid));
     return {
       /** Undefined for a ZooKeeper leader. */
       view,
       serving,
       /** What a change of members may rely on. The leader learns of a failure only later. */
-      online: new Set(serving.filter((sid) => confirmed.some((it) => it.sid === sid))),
+      online: new Set(online.map(({ sid }) => sid)),
       atRisk: sidsThat('isAtRisk'),
       mayFail: status?.mayFail ?? toleratedFailures(verifier, new Set(sidsThat('isDependable'))),
     };
@@ -139,13 +134,7 @@ export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
         queryServer(endpoint),
       ]);
   const { mode, role, zxid } = parseSrvr(text);
-  return {
-    endpoint,
-    mode: isServingRole(role) ? mode : undefined,
-    zxid,
-    response,
-    boards: response.kind === 'boards' ? response.boards : undefined,
-    isIncomplete: response.kind === 'noResponse',
-    lookupError,
-  };
+  const boards = response.kind === 'boards' ? response.boards : undefined;
+  const servingMode = isServingRole(role) ? mode : undefined;
+  return { endpoint, mode: servingMode, zxid, response, boards, lookupError };
 }

@@ -24,13 +24,13 @@ export interface NoResponse {
 }
 
 /** Total timeout for both four-letter words. */
-const TIMEOUT_MS = 2000;
+export const QUERY_TIMEOUT_MS = 2000;
 
 /** `signal` aborts the request once another server has given a sufficient response. */
 export async function queryServer(server: Endpoint, signal?: AbortSignal): Promise<StatusResponse> {
   const lookupError = await findLookupError(server.host, signal);
   if (lookupError !== undefined) return { kind: 'noResponse', lookupErrors: [lookupError] };
-  const deadlineMs = performance.now() + TIMEOUT_MS;
+  const deadlineMs = performance.now() + QUERY_TIMEOUT_MS;
   let tlsProblem: string | undefined;
   let isRefused = false;
   const onError = (error: Error): void => {

@@ -63,23 +63,14 @@ export function computeRemainingQuorum(
     ...(running.length > 0 && { running }),
     ...(risks.length > 0 && { risks }),
   };
-  if (status.hasGroups || voters.length === 0) {
-    return { ...membership, needed: null, isMajority: null, mayFail: null, fatal: null };
-  }
+  const unknown = { ...membership, needed: null, isMajority: null, mayFail: null, fatal: null };
+  if (status.hasGroups || voters.length === 0) return unknown;
   const verifier = majorityVerifier(voters.map((board) => board.sid));
-  const tolerated = verifier.containsQuorum(new Set(left))
-    ? Math.max(0, toleratedFailures(verifier, new Set(dependable)))
-    : -1;
-  return {
-    ...membership,
-    needed: verifier.quorumSize,
-    isMajority: tolerated >= 0,
-    mayFail: tolerated < 0 ? null : tolerated,
-    fatal:
-      tolerated < 0
-        ? null
-        : findFatalFailure(tolerated === 0 ? left : dependable, tolerated, status),
-  };
+  const needed = verifier.quorumSize;
+  if (!verifier.containsQuorum(new Set(left))) return { ...unknown, needed, isMajority: false };
+  const mayFail = Math.max(0, toleratedFailures(verifier, new Set(dependable)));
+  const fatal = findFatalFailure(mayFail === 0 ? left : dependable, mayFail, status);
+  return { ...unknown, needed, isMajority: true, mayFail, fatal };
 }
 
 /** If several servers must fail to break the quorum, prefers ones in the same failure domain. */

@@ -39,16 +39,12 @@ export async function collectReports(
   const members = whole.members.filter(({ sid }) => !outsiders.some((it) => it.sid === sid));
   const survey = { ...whole, members, ...indexViews(views) };
   const sids = new Set([...survey.views.keys(), ...members.map(({ sid }) => sid)]);
-  const boards = [...sids].flatMap((sid): Reports['boards'] => {
-    const board = boardOf(survey, sid);
-    if (board === undefined) return [];
-    // `picket check` covers this board's files, unless the server sees other mounts.
-    const isChecked = sid === local.sid && {
-      certificates: [],
-      ...(findVolatileData(config).length > 0 && { volatileStorage: '' }),
-    };
-    return [{ ...board, ...isChecked }];
-  });
+  // `picket check` covers this board's files, unless the server sees other mounts.
+  const isVolatile = findVolatileData(config).length > 0;
+  const checked = { certificates: [], ...(isVolatile && { volatileStorage: '' }) };
+  const boards = [...sids]
+    .flatMap((sid) => boardOf(survey, sid) ?? [])
+    .map((board) => (board.sid === local.sid ? { ...board, ...checked } : board));
   const mayRun = (sid: number): boolean => {
     const { ports, contact, isLookupUnfinished } = members.find((it) => it.sid === sid) ?? {};
     const isReachable =

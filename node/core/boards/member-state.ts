@@ -1,11 +1,8 @@
 /** Classifies a member, for `status`, `doctor`, `join`, `restart` and the web UI alike. */
+import type { BoardDetails } from './board-details.ts';
 import { type BoardView, isServingRole } from './board-report.ts';
 
-type Member = Pick<
-  BoardView,
-  'role' | 'health' | 'failoverRisk' | 'dataProblem' | 'onRestart' | 'catchUp'
->;
-
+type Member = BoardDetails & Pick<BoardView, 'role' | 'health'>;
 export type Condition = ReturnType<typeof conditionOf>;
 
 export function classifyMember(member: Member) {

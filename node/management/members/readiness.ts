@@ -198,7 +198,7 @@ async function awaitReady(
 
 /** An incomplete report looks like a ZooKeeper server's, which is exempt from most checks. */
 function offlineIfIncomplete(report: Report): Report {
-  return report.isIncomplete ? { ...report, mode: undefined } : report;
+  return report.response.kind === 'noResponse' ? { ...report, mode: undefined } : report;
 }
 
 /** The host that a server uses, and the one in its zoo.cfg if it could use that. */

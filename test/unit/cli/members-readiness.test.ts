@@ -21,7 +21,7 @@ test('a new voter is not ready until the leader has tested its cluster key', asy
   const server = { ...line, quorumPort: port, electionPort: port };
   const access = {
     findLeader: async () => ({ leader: { host: '127.0.0.1', port } }),
-    query: async () => ({ mode: 'observer', boards: {} }),
+    query: async () => ({ mode: 'observer', response: {}, boards: {} }),
     target: {},
   } as unknown as EnsembleAccess;
   await assert.rejects(awaitDialable(access, server, 0), /not been dialed by the leader yet/);
@@ -58,7 +58,12 @@ test('a server that stops during a query is not mistaken for ZooKeeper', async (
 
   const toLeader = {
     findLeader: async () => ({ leader: endpoint }),
-    query: async () => ({ endpoint, mode: 'follower', boards: { askedSid: 3, hasVote: true } }),
+    query: async () => ({
+      endpoint,
+      mode: 'follower',
+      response: {},
+      boards: { askedSid: 3, hasVote: true },
+    }),
     target: {},
   } as unknown as EnsembleAccess;
   responses = [srvr('leader')];
