@@ -5,7 +5,7 @@ import { printable } from '../core/printable.ts';
 const QUOTE_CHARS_MAX = 200;
 
 /** Identifies a finding in `picket check --json`. Scripts rely on these values. */
-export type FindingCode =
+export type ProblemId =
   | { readonly code: 'port-in-use'; readonly port: number }
   | { readonly code: 'address-unavailable' | 'name-is-loopback'; readonly host: string }
   | { readonly code: 'certificate-host'; readonly host: string }
@@ -28,7 +28,7 @@ export interface ConfigProblem {
   readonly value: string | undefined;
   /** The allowed values, or the remedy. */
   readonly message: string;
-  readonly id?: FindingCode | undefined;
+  readonly id?: ProblemId | undefined;
   /** See `Settings.warnIgnored`. */
   readonly isIgnored?: true;
 }

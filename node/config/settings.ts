@@ -3,7 +3,7 @@
  * the default, so that a single run finds every problem.
  */
 
-import { type ConfigProblem, type FindingCode, formatProblem } from './config-error.ts';
+import { type ConfigProblem, formatProblem, type ProblemId } from './config-error.ts';
 import { hasTrait } from './keys/key-traits.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
 import { detectNearMiss, detectWindowsPath, placeholderHint } from './near-misses.ts';
@@ -210,7 +210,7 @@ export class Settings {
     return this.#invalidKeys.has(key);
   }
 
-  warn(key: string, message: string, id?: FindingCode): void {
+  warn(key: string, message: string, id?: ProblemId): void {
     this.#findings.add('warning', { ...this.#finding(key, message), id });
   }
 

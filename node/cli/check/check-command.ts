@@ -39,7 +39,7 @@ const NO_CLUSTER_KEY_NOTE =
   'without picket.cluster.keyFile, the other servers are not notified immediately when a board ' +
   'fails or its server hangs: see docs/reference/consistency.md, "Power failures"';
 
-/** One element of `findings` in the JSON output. Some also have the fields of a `FindingCode`. */
+/** One element of `findings` in the JSON output. Some also have the fields of a `ProblemId`. */
 export interface CheckFinding {
   readonly severity: 'error' | 'warning' | 'note';
   readonly key?: string;

@@ -4,8 +4,8 @@
  */
 import {
   type ConfigProblem,
-  type FindingCode,
   formatProblem,
+  type ProblemId,
   WHOLE_FILE_KEY,
 } from '../config-error.ts';
 import { hasTrait } from '../keys/key-traits.ts';
@@ -151,7 +151,7 @@ function warning(
   { file, line }: Location,
   key: string,
   message: string,
-  id: FindingCode,
+  id: ProblemId,
 ): ConfigProblem {
   return { file, line, key, value: undefined, message, id };
 }
