@@ -4,7 +4,6 @@
  */
 
 import process from 'node:process';
-import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError, type ConfigProblem, formatProblem } from '../../config/config-error.ts';
 import { buildQuorumVerifier, configText } from '../../config/config-text.ts';
 import { listDifferences } from '../../config/jvm/flag-warnings.ts';
@@ -20,12 +19,10 @@ import { printable } from '../../core/printable.ts';
 import { findDeviceNumber } from '../../log/file-system.ts';
 import { checkData, checkStart } from '../../management/checks/data-findings.ts';
 import { exposureLines, listExposures } from '../../management/checks/exposures.ts';
-import {
-  checkReconfigAccess,
-  checkStoredMembers,
-} from '../../management/checks/member-findings.ts';
-import { checkPortNumbers, probePorts } from '../../management/checks/port-findings.ts';
-import { checkStores } from '../../management/checks/store-findings.ts';
+import { checkFile } from '../../management/checks/judge.ts';
+import { checkStoredMembers } from '../../management/checks/member-findings.ts';
+import { probePorts } from '../../management/checks/port-findings.ts';
+import { withPicketInvocation } from '../../management/command/invocation.ts';
 import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
@@ -34,7 +31,6 @@ import { findServerByConfig } from '../storage/running-server.ts';
 import { checkRunningKey, checkSuperLogin } from './key-findings.ts';
 import { powerWarnings } from './power-warnings.ts';
 
-const WHITELIST_KEY = '4lw.commands.whitelist';
 const NO_CLUSTER_KEY_NOTE =
   'without picket.cluster.keyFile, the other servers are not notified immediately when a board ' +
   'fails or its server hangs: see docs/reference/consistency.md, "Power failures"';
@@ -78,15 +74,10 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
 export async function checkConfig(file: string, names?: NameResolver): Promise<ConfigReadResult> {
   const readResult = readConfig(readConfigText(file), { file, allowsRemoteCheck: true });
   const isFileValid = readResult.findings.problems.length === 0;
-  const whitelistWarning = unknownWordsWarning(readResult.config.fourLetterWhitelist);
-  if (whitelistWarning !== undefined)
-    readResult.settings.warn(WHITELIST_KEY, whitelistWarning.replace(`${WHITELIST_KEY}: `, ''));
   const installation = findInstallation(file, { running: findServerByConfig(file) });
   for (const warning of listDifferences(readResult.settings, installation))
     readResult.findings.add('warning', warning);
-  checkPortNumbers(readResult);
-  await checkStores(readResult);
-  checkReconfigAccess(readResult);
+  await checkFile(readResult);
   if (readResult.ownSid === 'elsewhere') return readResult;
   const isInUse = checkData(readResult) === 'in use';
   if (isFileValid) checkStart(readResult);

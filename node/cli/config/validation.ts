@@ -1,22 +1,15 @@
 /** Checks a new zoo.cfg before it is written, as `picket check` and `picket doctor` would after. */
-import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import type { ConfigProblem } from '../../config/config-error.ts';
 import { hasTrait } from '../../config/keys/key-traits.ts';
 import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
 import { keyOf } from '../../config/settings.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
-import { checkReconfigAccess } from '../../management/checks/member-findings.ts';
-import {
-  checkPortNumbers,
-  listLocalPorts,
-  probePorts,
-} from '../../management/checks/port-findings.ts';
-import { checkStores } from '../../management/checks/store-findings.ts';
+import { checkFile } from '../../management/checks/judge.ts';
+import { listLocalPorts, probePorts } from '../../management/checks/port-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
 import { findMistakenUnits } from './units.ts';
 
-const WHITELIST_KEY = '4lw.commands.whitelist';
 const PRIVATE_TMP = /^(\/var)?\/tmp\//;
 const FATAL_CODE = /^(store-unusable|port-in-use|port-denied|address-unavailable)$/;
 
@@ -57,14 +50,6 @@ export async function validate(
   if (errors.length === 0) return [...warnings.map(describe), ...mistakes];
   const heading = `nothing was changed, because ${board.file} would not work:`;
   throw CommandError.multiline([heading, ...errors.map((it) => `  ${it}`)].join('\n'));
-}
-
-async function checkFile(read: ConfigReadResult): Promise<void> {
-  const words = unknownWordsWarning(read.config.fourLetterWhitelist);
-  if (words !== undefined) read.settings.warn(WHITELIST_KEY, words.replace(/^\S+: /, ''));
-  checkPortNumbers(read);
-  await checkStores(read);
-  checkReconfigAccess(read);
 }
 
 function listOwnPorts({ server }: LocalBoard, before: ConfigReadResult): number[] {

@@ -1,8 +1,4 @@
-/**
- * Checks that the server's user can use the files in zoo.cfg, and that others cannot. Root can use
- * any file, so under sudo a child process tests them as that user, which also covers groups and
- * access control lists.
- */
+/** Checks that the server's user can use the files in zoo.cfg, and that others cannot. */
 
 import fs from 'node:fs';
 import path from 'node:path';
@@ -25,17 +21,10 @@ import {
   snapshotDirectoryOf,
   VOTERS_FILE_NAME,
 } from '../../log/layout.ts';
-import {
-  type LocalServer,
-  nameOfUser,
-  outputOf,
-  type ServerUser,
-} from '../../management/board/local-server.ts';
+import { type LocalServer, nameOfUser, type ServerUser } from '../../management/board/local-server.ts';
 import { isWorldReadable, listExposures } from '../../management/checks/exposures.ts';
 import { listInputFiles } from '../../management/checks/input-files.ts';
-import { CommandError } from '../../management/command/command-error.ts';
-
-type AccessCheck = readonly [file: string, mode: number];
+import { type AccessCheck, findDenied } from '../check/file-access.ts';
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const FULL_ACCESS = R_OK | W_OK | X_OK;
@@ -44,18 +33,6 @@ const FILES_MAX = 200;
 const DATA_FOLDER = new RegExp(`^(${[...DATA_FOLDERS, SET_ASIDE_NAME].join('|')})(\\.|$)`);
 /** As in `set-aside.1/diverged/journal/FILE`. */
 const DATA_DEPTH = 3;
-const AS_USER = `const [{ uid, gid, groups }, needs] = JSON.parse(process.argv[1]);
-process.setgroups(groups);
-process.setgid(gid);
-process.setuid(uid);
-for (const [index, [file, mode]] of needs.entries()) {
-  try {
-    require('node:fs').accessSync(file, mode);
-  } catch (error) {
-    if (error.code === 'EACCES') process.stdout.write(index + '\\n');
-  }
-}
-process.stdout.write('done');`;
 
 /** Throws CommandError unless this process runs as root or as the server's user. */
 export function* accessFindings({ config, user, unit }: LocalServer): Findings {
@@ -161,21 +138,6 @@ function listReadable(directory: string): string[] {
   if (accessErrorCode(directory, R_OK) !== '') return [];
   const names = listOrEmpty(directory).filter((name) => !/^(\.|lost\+found$)/.test(name));
   return names.slice(0, FILES_MAX);
-}
-
-/**
- * Returns the checks that fail for `user`. Null if root cannot switch users, as in some containers.
- */
-function findDenied(checks: readonly AccessCheck[], user: ServerUser): AccessCheck[] | null {
-  const ownUid = process.getuid?.();
-  if (ownUid === user.uid) return checks.filter((it) => accessErrorCode(...it) === 'EACCES');
-  if (ownUid !== 0) {
-    throw new CommandError(`the server runs as user ${user.name}; run this with sudo`);
-  }
-  const output = outputOf(process.execPath, '-e', AS_USER, JSON.stringify([user, checks]));
-  if (output === '') return null;
-  const indexes = (output.match(/^\d+$/gm) ?? []).map(Number);
-  return checks.filter((_, index) => indexes.includes(index));
 }
 
 /** Never suggests `chown -R` for a directory that has other uses. */
