@@ -14,6 +14,8 @@ export type ProblemId =
   | { readonly code: 'data-in-use' | 'data-volatile' | 'write-amplification' }
   | { readonly code: 'data-unusable'; readonly isRepairable?: true }
   | { readonly code: 'jvm-flag' | 'jvm-flag-unsupported' | 'jvm-flags-unread' | 'default-differs' }
+  | { readonly code: 'wrong-unit' | 'exceeds-memory' | 'too-many-members' }
+  | { readonly code: 'file-denied' | 'file-hidden' }
   | { readonly code: 'myid-missing' | 'cannot-vote' | 'key-changed' };
 
 /** The `key` of a problem that concerns the whole file. */

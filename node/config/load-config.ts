@@ -62,6 +62,7 @@ import {
   readTextIfExists,
   TextFileError,
 } from './text-file.ts';
+import { checkUnits } from './units.ts';
 
 export interface LoadOptions extends Partial<Machine> {
   readonly file: string;
@@ -198,6 +199,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     faults,
     host: readHost(settings, faults.isTrial),
   };
+  checkUnits(settings);
   checkHostPort(settings, config);
   checkMqttWrites(settings, config);
   if (membership.isComplete) checkSelfCare(settings, config);

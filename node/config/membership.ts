@@ -1,6 +1,7 @@
 /** Reads the server, group and weight lines, and validates them as ZooKeeper does. */
 
 import { isIPv4 } from 'node:net';
+import { LIMITS } from '../core/limits.ts';
 import { APACHE_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import { isHost, parseServerLine } from '../core/zab/membership/server-line.ts';
@@ -220,6 +221,12 @@ function checkSize(
     if (observers > 0) settings.problem(firstKey, 'observers need a quorum; add participants');
     else settings.warn(firstKey, 'is the only server, so it runs standalone, as in ZooKeeper');
     return false;
+  }
+  const { learnersMax } = LIMITS;
+  if (servers.length > learnersMax + 1) {
+    const problem = `${servers.length} members: a leader accepts ${learnersMax} others`;
+    const message = `${problem}; list at most ${learnersMax + 1}`;
+    settings.warn(`server.${servers.at(-1)?.sid}`, message, { code: 'too-many-members' });
   }
   // With automatic voters, the file may be outdated, so `picket check` counts the stored members.
   if (!votersMaxOf(settings)) warnOfVoterCount(settings, firstKey, participants, isHierarchical);

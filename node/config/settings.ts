@@ -214,7 +214,7 @@ export class Settings {
     this.#findings.add('warning', { ...this.#finding(key, message), id });
   }
 
-  /** Warns that the value is not used, so that `picket config` refuses it even for a risky key. */
+  /** Warns that the value is not used, so that a change to it is refused even for a risky key. */
   warnIgnored(key: string, message: string): void {
     this.#findings.add('warning', { ...this.#finding(key, message), isIgnored: true });
   }

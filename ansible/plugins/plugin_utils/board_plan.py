@@ -47,6 +47,12 @@ def first_settings(cluster: Cluster) -> dict:
     return {**cluster.shared('own_settings'), **files}
 
 
+def new_keys(cluster: Cluster, settings: dict) -> list:
+    """The keys whose planned value no member of the ensemble has yet."""
+    return [key for key, value in settings.items()
+            if all(each.found['settings'].get(key) != value for each in cluster.witnesses)]
+
+
 def file_sources(cluster: Cluster, board: Board, block: dict) -> dict:
     """By path, the member from which a new board gets a file: the leader, if it has the file."""
     if board in cluster.veterans or board in cluster.serving:

@@ -191,6 +191,7 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
         # Pairs, because Ansible does not keep the order of a dict on its way to the board.
         'settings': [list(pair) for pair in settings.items()],
         'first_settings': [list(pair) for pair in board_plan.first_settings(cluster).items()],
+        'new_keys': board_plan.new_keys(cluster, settings),
         'checkout_config': board.checkout_config,
         'is_idle': board.found['is_idle'],
     }

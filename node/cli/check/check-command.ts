@@ -19,7 +19,7 @@ import { printable } from '../../core/printable.ts';
 import { findDeviceNumber } from '../../log/file-system.ts';
 import { checkData, checkStart } from '../../management/checks/data-findings.ts';
 import { exposureLines, listExposures } from '../../management/checks/exposures.ts';
-import { checkFile } from '../../management/checks/judge.ts';
+import { checkFile, isRefusedIfNew } from '../../management/checks/judge.ts';
 import { checkStoredMembers } from '../../management/checks/member-findings.ts';
 import { probePorts } from '../../management/checks/port-findings.ts';
 import { withPicketInvocation } from '../../management/command/invocation.ts';
@@ -28,6 +28,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
 import { findServerByConfig } from '../storage/running-server.ts';
+import { checkFileAccess } from './file-access.ts';
 import { checkRunningKey, checkSuperLogin } from './key-findings.ts';
 import { powerWarnings } from './power-warnings.ts';
 
@@ -40,6 +41,7 @@ export interface CheckFinding {
   readonly severity: 'error' | 'warning' | 'note';
   readonly key?: string;
   readonly text: string;
+  readonly isRefusedIfNew?: true;
 }
 
 export async function runCheck(file: string, { json }: { json: boolean }): Promise<number> {
@@ -79,6 +81,7 @@ export async function checkConfig(file: string, names?: NameResolver): Promise<C
     readResult.findings.add('warning', warning);
   await checkFile(readResult);
   if (readResult.ownSid === 'elsewhere') return readResult;
+  checkFileAccess(readResult);
   const isInUse = checkData(readResult) === 'in use';
   if (isFileValid) checkStart(readResult);
   if (isFileValid && isInUse) await checkRunningKey(readResult);
@@ -117,7 +120,8 @@ function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): 
     severity,
     key: problem.key,
     ...problem.id,
-    text: formatProblem(problem),
+    ...(severity === 'warning' && isRefusedIfNew(problem) && { isRefusedIfNew: true }),
+    text: withPicketInvocation(formatProblem(problem)),
   };
 }
 

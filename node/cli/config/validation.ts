@@ -1,27 +1,25 @@
-/** Checks a new zoo.cfg before it is written, as `picket check` and `picket doctor` would after. */
+/** Checks a new zoo.cfg before it is written, as `picket check` would after. */
 import type { ConfigProblem } from '../../config/config-error.ts';
-import { hasTrait } from '../../config/keys/key-traits.ts';
 import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
 import { keyOf } from '../../config/settings.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
-import { checkFile } from '../../management/checks/judge.ts';
+import { checkFile, isForcible, isRefusedIfNew } from '../../management/checks/judge.ts';
 import { listLocalPorts, probePorts } from '../../management/checks/port-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { accessFindings } from '../doctor/access-findings.ts';
-import { findMistakenUnits } from './units.ts';
-
-const PRIVATE_TMP = /^(\/var)?\/tmp\//;
-const FATAL_CODE = /^(store-unusable|port-in-use|port-denied|address-unavailable)$/;
+import { checkFileAccess } from '../check/file-access.ts';
 
 /** Returns the warnings that the change adds. Throws CommandError if it would not work. */
 export async function validate(
   board: LocalBoard,
   text: string,
   values: Values,
-  acceptsAnyUnit = false,
+  isForced = false,
 ): Promise<string[]> {
   const [before, after] = [board.read(), readConfig(text, { file: board.file })];
-  for (const read of [before, after]) await checkFile(read);
+  for (const read of [before, after]) {
+    await checkFile(read);
+    checkFileAccess(read, board.server);
+  }
   await probePorts(after, false);
   const describe = ({ key, message }: ConfigProblem): string => `${key}: ${message}`;
   const known = new Set(before.findings.warningDetails.map(describe));
@@ -32,22 +30,17 @@ export async function validate(
       return keyOf(it.key) in values;
     return keyOf(it.key) in values || !known.has(describe(it));
   });
-  const isFatal = ({ key, id, isIgnored }: ConfigProblem): boolean => {
-    if (id !== undefined) return FATAL_CODE.test(id.code);
-    if (typeof values[keyOf(key)] !== 'string') return false;
-    return !hasTrait(key, 'risky') || isIgnored === true;
+  const isRefused = (warning: ConfigProblem): boolean => {
+    if (!isRefusedIfNew(warning) || (isForced && isForcible(warning))) return false;
+    // A port or file that cannot be used would fail the restart, whichever key has changed.
+    if (warning.id !== undefined && !isForcible(warning)) return true;
+    const key = keyOf(warning.key);
+    return typeof values[key] === 'string' && values[key] !== before.settings.text(key);
   };
-  const errors = [...after.findings.problems, ...warnings.filter(isFatal)].map(describe);
-  for (const it of accessFindings({ ...board.server, config: after.config }))
-    if (it.severity === 'error') errors.push(`${it.text}; ${it.remedy}`);
-  const hasOwnTmp = board.server.unit !== undefined && !PRIVATE_TMP.test(board.file);
-  for (const [key, value] of !hasOwnTmp ? [] : Object.entries(values)) {
-    if (hasTrait(key, 'file') && PRIVATE_TMP.test(value ?? ''))
-      errors.push(`${key}: the service cannot see ${value}; move the file beside ${board.file}`);
-  }
-  const mistakes = findMistakenUnits(before.settings, after.settings);
-  if (!acceptsAnyUnit) errors.push(...mistakes.map((it) => `${it}, or add --force`));
-  if (errors.length === 0) return [...warnings.map(describe), ...mistakes];
+  const errors = [...after.findings.problems, ...warnings.filter(isRefused)].map(
+    (it) => `${describe(it)}${isForcible(it) ? ', or add --force' : ''}`,
+  );
+  if (errors.length === 0) return warnings.map(describe);
   const heading = `nothing was changed, because ${board.file} would not work:`;
   throw CommandError.multiline([heading, ...errors.map((it) => `  ${it}`)].join('\n'));
 }

@@ -21,7 +21,11 @@ import {
   snapshotDirectoryOf,
   VOTERS_FILE_NAME,
 } from '../../log/layout.ts';
-import { type LocalServer, nameOfUser, type ServerUser } from '../../management/board/local-server.ts';
+import {
+  type LocalServer,
+  nameOfUser,
+  type ServerUser,
+} from '../../management/board/local-server.ts';
 import { isWorldReadable, listExposures } from '../../management/checks/exposures.ts';
 import { listInputFiles } from '../../management/checks/input-files.ts';
 import { type AccessCheck, findDenied } from '../check/file-access.ts';

@@ -62,6 +62,7 @@ function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Ratin
   switch (id?.code) {
     case 'data-in-use':
     case 'port-in-use':
+    case 'file-denied':
       return null;
     case 'jvm-flag':
       return ['warning', 'config'];
@@ -71,6 +72,12 @@ function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Ratin
       return null;
     case 'default-differs':
       return key === 'admin.serverAddress' ? null : ['warning', 'config-advice'];
+    case 'file-hidden':
+      return ['error', 'permissions'];
+    case 'wrong-unit':
+    case 'exceeds-memory':
+    case 'too-many-members':
+      return ['warning', 'config-advice'];
     case 'myid-missing':
       return ['warning', 'config'];
     case 'data-unusable':

@@ -72,7 +72,7 @@ export function runList({ json }: { json: boolean }): Promise<number> {
 
 export function runShow(name: string): Promise<number> {
   return runWithErrorReporting(() => {
-    printLines(process.stdout, findScenario(SCENARIO_DIR, name).text.trimEnd());
+    printLines(process.stdout, openScenario(name).text.trimEnd());
     return ExitCode.ok;
   });
 }
@@ -95,7 +95,7 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
     const selected = (options.all ? listScenarioNames(SCENARIO_DIR) : names)
       .map((name) => ({
         name,
-        scenario: findScenario(SCENARIO_DIR, name, options.boards === 'real'),
+        scenario: openScenario(name, options.boards === 'real'),
       }))
       .filter(({ scenario }) => !options.all || !scenario.isOpenEnded);
     const scripted = selected.find(({ scenario }) => !scenario.isOpenEnded);
@@ -129,6 +129,12 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
       outcomes.includes('aborted') || (outcomes.includes('not tried') && !options.all);
     return isSkipped ? ExitCode.notTried : ExitCode.ok;
   }).finally(() => input.close());
+}
+
+function openScenario(name: string, isReal = false): Scenario {
+  const scenario = findScenario(SCENARIO_DIR, name, isReal);
+  for (const warning of scenario.warnings) notify('lab', `warning: ${warning}`);
+  return scenario;
 }
 
 /** --power names the local board's zoo.cfg, which supplies the default certificate and login. */

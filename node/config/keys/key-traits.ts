@@ -65,8 +65,10 @@ const TRAITS = {
 
   /** A warning about it names a risk. About any other key, it means that the value is not used. */
   risky: [
+    MEMBER,
+    CLUSTER_KEY_FILE,
     anyOf(`skipACL picket.(journal.packing|supervisor.port|voters|domain.*)
-      picket.mqtt.(url|passwordFile)`),
+      picket.mqtt.(url|passwordFile) reconfigEnabled data(Log)?Dir`),
   ],
 } satisfies Record<string, readonly RegExp[]>;
 

@@ -38,20 +38,22 @@ export function readMemoryLimits(
   settings: Settings,
   memoryBytes: number,
 ): Pick<PeerConfig, 'memoryBytes' | 'treeBytesMax' | 'watchBytesMax'> {
-  const usable = usableBytes(memoryBytes);
-  const read = (key: string, fallback: number, min: number): number => {
+  const read = (key: string, fallback: number, min: number, safeBytes: number): number => {
     const bytes = settings.integer(key, { fallback, min, max: Number.MAX_SAFE_INTEGER }, 'bytes');
-    if (bytes > usable) {
-      const problem = `exceeds the ${usable} bytes available for data on this machine`;
-      settings.warn(key, `${problem}, so the server may run out of memory; lower or remove it`);
+    if (bytes > safeBytes) {
+      const problem = `exceeds the ${safeBytes} bytes that this machine's memory allows`;
+      const message = `${problem}, so the server may run out of memory; lower or remove it`;
+      settings.warn(key, message, { code: 'exceeds-memory' });
     }
     return bytes;
   };
+  // The default is also the most that fits twice, as it must while the leader's tree is copied.
+  const treeBytes = defaultTreeBytes(memoryBytes);
   const watchBytes = bufferBytes(LIMITS.watchBytesMax, memoryBytes);
   return {
     memoryBytes,
-    treeBytesMax: read('picket.tree.bytesMax', defaultTreeBytes(memoryBytes), TREE_BYTES_MIN),
-    watchBytesMax: read('picket.watches.bytesMax', watchBytes, 65_536),
+    treeBytesMax: read('picket.tree.bytesMax', treeBytes, TREE_BYTES_MIN, treeBytes),
+    watchBytesMax: read('picket.watches.bytesMax', watchBytes, 65_536, usableBytes(memoryBytes)),
   };
 }
 

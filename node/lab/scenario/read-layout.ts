@@ -2,7 +2,7 @@
 
 import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import { type BoardSpec, hasAutomaticVoters, type Layout } from '../boards/boards.ts';
-import { BOARDS_MAX, findInvalidSettings } from '../boards/local/zoo-cfg.ts';
+import { BOARDS_MAX, checkSettings } from '../boards/local/zoo-cfg.ts';
 import { DOMAIN, parseTarget } from './targets.ts';
 import { formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
 import {
@@ -157,8 +157,13 @@ function readSettings(yaml: YamlValues, settings: YamlValue | undefined): Record
     });
   }
   if (settings === undefined) return config;
-  for (const [key, reason] of findInvalidSettings(config))
-    yaml.addError(entries.get(key) ?? settings, `${key}: ${reason}`);
+  const { problems, warningDetails } = checkSettings(config);
+  for (const { key, message } of problems)
+    yaml.addError(entries.get(key) ?? settings, `${key}: ${message}`);
+  for (const { key, message } of warningDetails) {
+    const line = entries.get(key)?.line;
+    if (line !== undefined) yaml.warnings.push({ line, text: `${key}: ${message}` });
+  }
   return config;
 }
 

@@ -97,8 +97,7 @@ export function findScenario(folder: string, nameOrFile: string, isReal = false)
 
 export function parseScenario(file: string, text: string, isReal = false): Scenario {
   const yaml = new YamlValues(text);
-  const scenario =
-    yaml.problems.length === 0 ? buildScenario(yaml, path.parse(file).name, text, isReal) : null;
+  const scenario = yaml.problems.length === 0 ? buildScenario(yaml, file, text, isReal) : null;
   if (scenario !== null && yaml.problems.length === 0) return scenario;
   const errors = yaml.problems.sort((a, b) => a.line - b.line);
   const lines = text.split('\n');
@@ -110,7 +109,8 @@ export function parseScenario(file: string, text: string, isReal = false): Scena
   throw new ScenarioError(messages.join('\n'));
 }
 
-function buildScenario(yaml: YamlValues, name: string, text: string, isReal: boolean): Scenario {
+function buildScenario(yaml: YamlValues, file: string, text: string, isReal: boolean): Scenario {
+  const { name } = path.parse(file);
   const keys = yaml.entries(yaml.root, 'boards: 3');
   const workload = yaml.read(keys.get('workload'), parseWorkload) ?? MIXED;
   for (const [key, value] of keys) {
@@ -166,6 +166,7 @@ function buildScenario(yaml: YamlValues, name: string, text: string, isReal: boo
     title: yaml.read(keys.get('title'), readText) ?? name,
     lesson: yaml.read(keys.get('lesson'), readText) ?? '',
     text,
+    warnings: yaml.warnings.map((it) => `${file}:${it.line}: ${it.text}`),
     layout: { boards, config, portKeys: workload.portKeys ?? [], hasTimedCards },
     clients:
       yaml.read(keys.get('clients'), (value) =>

@@ -14,6 +14,8 @@ export interface Scenario {
   /** The introduction that the terminal and the report show. */
   readonly lesson: string;
   readonly text: string;
+  /** About doubtful settings. They are allowed, because a scenario may show their effect. */
+  readonly warnings: readonly string[];
   /** Has no boards if the workload is a simulation without servers: see `Workload.isModel`. */
   readonly layout: Layout;
   readonly clients: number;

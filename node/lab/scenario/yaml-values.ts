@@ -21,6 +21,7 @@ export interface YamlValue {
 
 export class YamlValues {
   readonly problems: { readonly line: number; readonly text: string }[] = [];
+  readonly warnings: typeof this.problems = [];
   readonly root: YamlValue;
   private readonly lines = new LineCounter();
 

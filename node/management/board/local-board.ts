@@ -29,8 +29,7 @@ import { OsDisk } from '../../log/os-disk.ts';
 import { removeIfExists, replaceFileSync } from '../../log/replace-file.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
 import { listDataFiles } from '../../offline/set-aside.ts';
-import { checkPortNumbers } from '../checks/port-findings.ts';
-import { checkStores } from '../checks/store-findings.ts';
+import { checkFile } from '../checks/judge.ts';
 import { CommandError } from '../command/command-error.ts';
 import { warn } from '../command/report.ts';
 import { readLoginFile } from '../connection/client-logins.ts';
@@ -184,8 +183,7 @@ export class LocalBoard {
       file,
       readText: (name) => planned.get(name) ?? readTextIfExists(name),
     });
-    checkPortNumbers(result);
-    await checkStores(result);
+    await checkFile(result);
     const { problems } = result.findings;
     // Stores are read from the disk, where a new CA is not yet.
     const hasNewCa = files.has(result.settings.text(CA_FILE_KEY) ?? '');
@@ -205,8 +203,9 @@ export class LocalBoard {
       );
     }
     // The closing summary has the fault tolerance.
-    for (const { key, message } of warningDetails)
-      if (key !== 'picket.voters' && !isMembershipKey(key)) warn(`${file}: ${key}: ${message}`);
+    for (const { key, message, id } of warningDetails)
+      if (id !== undefined || (key !== 'picket.voters' && !isMembershipKey(key)))
+        warn(`${file}: ${key}: ${message}`);
     if (result.config.mqtt !== undefined) warnAboutLoopbackBroker(result.config.mqtt.url);
     inspectDataDirs(config);
     for (const { warning } of config.faults.isTrial ? [] : findVolatileData(config)) warn(warning);

@@ -64,3 +64,14 @@ class Check(unittest.TestCase):
             with self.subTest(has_json=has_json):
                 with self.assertRaisesRegex(system.Failure, r'\. zoo\.cfg: tickTime is invalid\Z'):
                     check(findings, has_json)
+
+    def test_a_new_port_is_refused_only_if_another_process_holds_it(self) -> None:
+        finding = {**IN_USE[0], 'key': 'clientPort'}
+        board = SimpleNamespace(running=[SimpleNamespace(pid=7)])
+        plan = SimpleNamespace(new_keys=['clientPort'], board=board)
+        for sockets, expected in (('("node",pid=7,fd=9)', False), ('("x",pid=8,fd=9)', True),
+                                  ('', False)):
+            done = subprocess.CompletedProcess([], 0, sockets)
+            with self.subTest(sockets), mock.patch.object(system, 'attempt', return_value=done):
+                is_refused = installation.Installation._introduces(plan, finding, '/trial', [])
+                self.assertEqual(is_refused, expected)

@@ -97,6 +97,13 @@ class Plans(unittest.TestCase):
         self.hosts['b3']['picket_settings'] = {'picket.sasl.jaasFile': '/own'}
         self.assertEqual(self.plan('site')['boards']['b3']['shared_files'], ['/secret.1'])
 
+    def test_a_value_is_new_unless_a_member_has_it(self):
+        self.found['b1']['settings'] = {**self.found['b1']['settings'], 'tickTime': '2'}
+        self.found['b3'] = fresh(3)
+        self.hosts['b3']['picket_settings'] = {'tickTime': 2, 'syncLimit': 9999}
+        new_keys = self.plan('site')['boards']['b3']['new_keys']
+        self.assertEqual({'tickTime', 'syncLimit'}.intersection(new_keys), {'syncLimit'})
+
     def test_only_an_ensemble_with_the_backups_of_init_passes_them_on(self):
         self.assertFalse(self.plan('site')['has_init_backups'])
         self.found['b2']['has_init_backups'] = True

@@ -38,6 +38,8 @@ class Installation:
             outside = zoo_cfg.settings_of(zoo_cfg.outside_block(base))
             settings.update(super_login.digest_settings(login, {**outside, **settings}))
         self.text = zoo_cfg.with_block(base, plan['ensemble'], settings)
+        self.new_keys = [key for key in plan.get('new_keys', ())
+                         if board.settings.get(key) != settings.get(key)]
         self.follows_members = plan.get('follows_members', False)
         self.bootstraps = plan.get('bootstraps', False)
         self.data = Data.of(zoo_cfg.settings_of(self.text))
@@ -102,10 +104,11 @@ class Installation:
                 if self.package:
                     durable.remove(unpacked)
         said = _without_line_numbers(done.stdout, trial)
-        if done.returncode != 0:
-            errors = re.sub('(?m)^(warning|note): .*\n', '', said).strip()
-            if findings is not None:
-                errors = '\n'.join(each['text'] for each in findings if each['severity'] == 'error')
+        refused = [each['text'] for each in findings or ()
+                   if each['severity'] == 'error'
+                   or (each.get('isRefusedIfNew') and self._introduces(each, trial, hosts_lines))]
+        if done.returncode != 0 or refused:
+            errors = '\n'.join(refused) or re.sub('(?m)^(warning|note): .*\n', '', said).strip()
             raise system.Failure(
                 'picket check rejected the planned configuration, so no server was changed. '
                 f'Correct the inventory or the zoo.cfg on the board. {errors}'
@@ -161,6 +164,16 @@ class Installation:
             back = f'picket.cluster.upgrade -e picket_version={self.board.version}'
             raise system.Failure(f'{error} To roll back, run {back}') from None
         system.run('systemctl', '--no-block', 'try-restart', places.HOST_UNIT)
+
+    def _introduces(self, finding: dict, trial: str, hosts_lines: list) -> bool:
+        """Whether a new value of the plan is the cause of this warning of `picket check`."""
+        if finding['key'] not in self.new_keys:
+            return False
+        if finding.get('code') == 'port-in-use' and self.board.running:
+            sockets = system.attempt('ss', '-Hltnp', f'sport = :{finding["port"]}').stdout
+            holders = {int(pid) for pid in re.findall(r'pid=(\d+)', sockets)}
+            return bool(holders - {each.pid for each in self.board.running})
+        return bool(relevant_warnings([finding], trial, False, hosts_lines))
 
     def _take_data(self) -> None:
         if self.board.former.kind == 'apache':

@@ -1,6 +1,7 @@
 /** Generates a board's `zoo.cfg` and validates the settings that a scenario adds to it. */
 import { readConfig } from '../../../config/load-config.ts';
 import { CLUSTER_KEY } from '../../../config/secret-file.ts';
+import type { Findings } from '../../../config/settings.ts';
 import { digestUser } from '../../clients/identity.ts';
 import { BoardsError, hasAutomaticVoters, hasSpares, type Layout } from '../boards.ts';
 import type { BoardFiles } from './board-files.ts';
@@ -54,8 +55,8 @@ export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
   }
 }
 
-/** The scenario settings that a server would reject, with the error for each key. */
-export function findInvalidSettings(settings: Settings): Map<string, string> {
+/** What `picket check` would report for a board with these settings. */
+export function checkSettings(settings: Settings): Findings {
   const requiredKeys = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
   const text = formatProperties({
     ...DEFAULTS,
@@ -67,8 +68,7 @@ export function findInvalidSettings(settings: Settings): Map<string, string> {
   // Fake the only two files that are read: the cluster key and myid.
   const readText = (file: string): string =>
     file === '/k' ? 'k'.repeat(CLUSTER_KEY.bytesMin) : '1';
-  const { problems } = readConfig(text, { file: '', readText, hostNames: [] }).findings;
-  return new Map(problems.map(({ key, message }) => [key, message]));
+  return readConfig(text, { file: '', readText, hostNames: [] }).findings;
 }
 
 export interface ZooCfgInput {

@@ -1,5 +1,5 @@
 /** Recognizes numbers that a server accepts, but that were meant in another unit. */
-import { parseInteger, type Settings } from '../../config/settings.ts';
+import { parseInteger, type Settings } from './settings.ts';
 
 const milliseconds = (min: number) => ({ unit: 'milliseconds', min, max: Infinity });
 
@@ -22,13 +22,12 @@ const WORKING_RANGES = {
   syncLimit: { unit: 'ticks', min: 1, max: 999 },
 };
 
-/** One line for each such value that is new in `after`. */
-export function findMistakenUnits(before: Settings, after: Settings): string[] {
-  return Object.entries(WORKING_RANGES).flatMap(([key, { unit, min, max }]) => {
-    const value = parseInteger(after.text(key) ?? '');
+export function checkUnits(settings: Settings): void {
+  for (const [key, { unit, min, max }] of Object.entries(WORKING_RANGES)) {
+    const value = parseInteger(settings.text(key) ?? '');
     const isOutside = value > max || (value > 0 && value < min);
-    if (!isOutside || before.text(key) === after.text(key)) return [];
+    if (!isOutside || settings.isInvalid(key)) continue;
     const bound = value > max ? `at most ${max}` : `at least ${min}`;
-    return `${key}: the value means ${value} ${unit}; use ${bound}`;
-  });
+    settings.warn(key, `the value means ${value} ${unit}; use ${bound}`, { code: 'wrong-unit' });
+  }
 }
