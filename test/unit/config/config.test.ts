@@ -132,7 +132,7 @@ describe('defaults', () => {
 zookeeper.globalOutstandingLimit=5\njute.maxbuffer=0x10000\nleaderServes=no
 4lw.commands.whitelist=stat, ruok ,,srvr\nelectionAlg=3\nclientPortAddress=127.0.0.1
 dataLogDir=/log/\nextendedTypesEnabled=false\nznode.container.checkIntervalMs=50
-zookeeper.cnxTimeout=77\ndb.autocreate=false\n`,
+zookeeper.cnxTimeout=177\ndb.autocreate=false\n`,
     );
     assert.deepEqual(warnings, []);
     assert.deepEqual([config.minSessionTimeoutMs, config.maxSessionTimeoutMs], [100, 900]);
@@ -145,7 +145,7 @@ zookeeper.cnxTimeout=77\ndb.autocreate=false\n`,
     assert.equal(config.dataLogDir, '/log');
     assert.equal(config.extendedTypesEnabled, false);
     assert.equal(config.containers.checkIntervalMs, 50);
-    assert.equal(config.cnxTimeoutMs, 77);
+    assert.equal(config.cnxTimeoutMs, 177);
     assert.equal(config.mayStartEmpty, false);
   });
 });
