@@ -136,7 +136,7 @@ export interface VersionOptions extends CallOptions {
 }
 
 export interface DeleteOptions extends VersionOptions {
-  /** Also delete the descendants. This is not atomic. */
+  /** Also delete the descendants. This is not atomic, and progress renews the timeout. */
   readonly recursive?: boolean | undefined;
 }
 
