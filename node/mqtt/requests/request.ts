@@ -104,7 +104,8 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
   const isTooLarge = payload.length > REQUEST_LIMITS.payloadBytesMax;
   // `mosquitto_pub -f` sends files as editors save them, with a byte-order mark or in UTF-16.
   const decoded = isTooLarge ? undefined : decodeText(payload);
-  const json = decoded && tryParseJson(decoded.text);
+  // C programs often send a string with its terminator, or a whole zeroed buffer.
+  const json = decoded && tryParseJson(decoded.text.replace(/(?<!\0)\0+$/, ''));
   const fields = isObject(json) ? json : undefined;
   // Only replies have `ok`. If a client republishes replies, answering them would loop forever.
   if (fields !== undefined && 'ok' in fields) return undefined;

@@ -95,6 +95,14 @@ describe('an MQTT request', () => {
     assert.equal((await bench.send('request/get', saved))?.ok, true);
   });
 
+  it('may end in NULs, as from a C program', async () => {
+    const bench = new RequestBench();
+    const send = async (text: string) => (await bench.send('request/get', Buffer.from(text)))?.ok;
+    for (const count of [1, 2, 115])
+      assert.equal(await send(`{"path":"/w"}${'\0'.repeat(count)}`), true);
+    assert.equal(await send('{"path":"/w"}\0{}'), false);
+  });
+
   it('is refused if it is not UTF-8, instead of storing a guess', async () => {
     const bench = new RequestBench();
     // UTF-8 that a device cut off within a character, and a euro sign in Windows-1252.
