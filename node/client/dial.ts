@@ -12,7 +12,7 @@ import { formatHostPort, type HostPort } from './connect-string.ts';
 import { sendFourLetterWord } from './four-letter-word.ts';
 import { type Logins, withLogins } from './login.ts';
 import type { TlsAttempt, TlsOptions, TlsSource } from './tls-socket.ts';
-import type { Dial, Transport } from './transport.ts';
+import { CLOSE_CODES, type Dial, type Transport } from './transport.ts';
 
 export interface DialOptions extends Logins {
   /** Default: no TLS. */
@@ -34,8 +34,6 @@ const SILENT_CLOSES_AFTER_RESPONSE = 10;
 /** A TLS record with an empty ClientHello, which a TLS server answers with an alert. */
 const EMPTY_HELLO = '\x16\x03\x01\x00\x04\x01\x00\x00\x00';
 const TLS_ALERT = '\x15\x03';
-/** The other side closed the connection. */
-const CLOSE_CODES = ['ECONNRESET', 'EPIPE'];
 const EXPECTS_TLS = 'it expects TLS; turn on TLS in the client, or connect to its plain clientPort';
 const IS_PLAIN =
   'it does not use TLS on this port; connect to its secureClientPort, or without TLS';

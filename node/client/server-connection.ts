@@ -8,6 +8,7 @@ import type { Cancel } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import { SESSION_TIMING } from '../core/session-timing.ts';
+import { errorCode } from '../core/system-error.ts';
 import {
   type ConnectRequest,
   type ConnectResponse,
@@ -22,7 +23,7 @@ import { explainPendingLookup } from '../names/resolver.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import type { MonitoredConnection, SilenceMonitor } from './early-failover.ts';
 import type { Environment } from './environment.ts';
-import type { Dial, Transport } from './transport.ts';
+import { CLOSE_CODES, type Dial, LIMIT_HINT, type Transport } from './transport.ts';
 
 /** The largest reply that a server sends at its default settings. */
 const REPLY_BYTES_MAX = LIMITS.replyBytesMax;
@@ -94,8 +95,11 @@ export class ServerConnection implements MonitoredConnection {
     this.socket = dial(host);
     this.socket.once('connect', () => this.sendHandshake(handshake));
     this.socket.on('data', (chunk) => this.onData(chunk));
-    this.socket.on('error', (error) => this.end(error));
-    this.socket.on('close', () => this.end(new Error(`${this.server} closed the connection`)));
+    this.socket.on('error', (error) => {
+      if (this.phase !== 'open' && CLOSE_CODES.includes(errorCode(error))) this.onClose();
+      else this.end(error);
+    });
+    this.socket.on('close', () => this.onClose());
     this.cancelTimer = env.after(connectTimeoutMs, () => {
       const silence = new Error(`${this.server} did not answer within ${connectTimeoutMs} ms`);
       this.end(explainPendingLookup(host.host) ?? silence);
@@ -128,6 +132,12 @@ export class ServerConnection implements MonitoredConnection {
     this.monitor?.stop();
     this.socket.destroy();
     this.events.onEnd(reason);
+  }
+
+  private onClose(): void {
+    // The protocol has no reply for either cause.
+    const cause = this.phase === 'open' ? '' : `: it may lack a quorum, or ${LIMIT_HINT}`;
+    this.end(new Error(`${this.server} closed the connection${cause}`));
   }
 
   private sendHandshake(handshake: ConnectRequest): void {

@@ -29,3 +29,8 @@ export interface Endpoint extends HostPort {
 }
 
 export const dialTcp: Dial = ({ host, port }) => connectTcp({ host, port, noDelay: true });
+
+/** The errors which mean that the other side closed the connection. */
+export const CLOSE_CODES = ['ECONNRESET', 'EPIPE'];
+/** A server closes a connection over its limits without a word. */
+export const LIMIT_HINT = 'this address may have reached maxClientCnxns (default: 60)';

@@ -1,6 +1,6 @@
 /** Queries several servers in parallel for board status and picks the most informative response. */
 import { formatHostPort } from '../client/connect-string.ts';
-import type { Endpoint } from '../client/transport.ts';
+import { type Endpoint, LIMIT_HINT } from '../client/transport.ts';
 import {
   lookupErrorsOf,
   type NoResponse,
@@ -39,7 +39,8 @@ export function noResponseText(hosts: readonly Endpoint[], response: NoResponse)
   const names = asked.map(formatHostPort).join(', ');
   const port = hosts[0]?.isSecure ? 'secureClientPort' : 'clientPort';
   const remedy = `check that a server is running there and that this is its ${port}`;
-  return [...problems, `no server responds at ${names}`, remedy].join('; ');
+  const limit = response.isOpen ? [`if so, it is hung, or ${LIMIT_HINT}`] : [];
+  return [...problems, `no server responds at ${names}`, remedy, ...limit].join('; ');
 }
 
 const RANK_MAX = 4;

@@ -19,6 +19,8 @@ export type StatusResponse =
 export interface NoResponse {
   readonly kind: 'noResponse';
   readonly tlsProblem?: string;
+  /** It accepted a connection, but sent nothing. */
+  readonly isOpen?: boolean;
   /** The servers with these names were not contacted at all. */
   readonly lookupErrors?: readonly LookupError[];
 }
@@ -33,6 +35,10 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
   const deadlineMs = performance.now() + QUERY_TIMEOUT_MS;
   let tlsProblem: string | undefined;
   let isRefused = false;
+  let isOpen = false;
+  const onConnect = (): void => {
+    isOpen = true;
+  };
   const onError = (error: Error): void => {
     if (error instanceof TlsError) tlsProblem = error.message;
     if (errorCode(error) === 'ECONNREFUSED') isRefused = true;
@@ -40,7 +46,7 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
   const query = async (word: string): Promise<string> => {
     const timeoutMs = deadlineMs - performance.now();
     if (timeoutMs <= 0 || signal?.aborted === true) return '';
-    const request = { ...server, timeoutMs, onError, ...(signal === undefined ? {} : { signal }) };
+    const request = { ...server, timeoutMs, onError, onConnect, ...(signal && { signal }) };
     return Buffer.from(await sendFourLetterWord(word, request), 'latin1').toString('utf8');
   };
   const boards = decodeBoards(await query('brds'));
@@ -50,7 +56,8 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
   if (isRefused) return { kind: 'noResponse' };
   const lines = (await query('srvr')).trimEnd().split('\n').map(replaceControlCharacters);
   const response = { kind: 'srvr', lines } as const;
-  return srvrOf(response).kind === 'unknown' ? { kind: 'noResponse' } : response;
+  if (srvrOf(response).kind !== 'unknown') return response;
+  return isOpen && lines.join('') === '' ? { kind: 'noResponse', isOpen } : { kind: 'noResponse' };
 }
 
 /** The result is of kind `unknown` unless the query fell back to `srvr`. */

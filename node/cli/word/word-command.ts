@@ -2,7 +2,9 @@
 import process from 'node:process';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { CLOSE_CODES, LIMIT_HINT } from '../../client/transport.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorCode } from '../../core/system-error.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { runCommand } from '../../management/command/report.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
@@ -33,12 +35,12 @@ export function runWord(word: string, options: ConnectionOptions): Promise<numbe
       ...server,
       timeoutMs: TIMEOUT_MS,
       bytesMax: RESPONSE_BYTES_MAX,
-      onError: ({ message }) => {
-        problem = message;
+      onError: (error) => {
+        if (!CLOSE_CODES.includes(errorCode(error))) problem = error.message;
       },
     });
-    if (response === '')
-      throw new CommandError(problem ?? `${name} did not respond to ${word}`, ExitCode.notAsked);
+    problem ??= `${name} did not respond to ${word}; it is hung, or ${LIMIT_HINT}`;
+    if (response === '') throw new CommandError(problem, ExitCode.notAsked);
     process.stdout.write(printableLines(Buffer.from(response, 'latin1').toString()));
     const isTruncated =
       response.length > RESPONSE_BYTES_MAX || performance.now() - startMs >= TIMEOUT_MS;

@@ -1,6 +1,9 @@
 /** Opens the session of a script command from its options. */
 
-import { picket } from '../../formats/picket-command.ts';
+import { formatHostPort, parseConnectString } from '../../client/connect-string.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { parseSrvr } from '../../client/srvr-response.ts';
+import type { Dial } from '../../client/transport.ts';
 import { checkPath } from '../../library/arguments.ts';
 import { LibraryClient } from '../../library/client.ts';
 import { Connection } from '../../library/connection.ts';
@@ -11,6 +14,8 @@ import { notify } from '../command/report.ts';
 import type { ConnectionOptions } from './connection-options.ts';
 import { runClientCommand } from './failure.ts';
 import { resolveTarget, type Target } from './target.ts';
+
+const PROBE_MS_MAX = 1000;
 
 export interface SessionOptions extends ConnectionOptions {
   /** In milliseconds. */
@@ -73,8 +78,26 @@ export async function connectTo(
     return new LibraryClient(await Connection.open(server, connectOptions, dial));
   } catch (error) {
     if (!isError(error, 'Timeout')) throw error;
+    const waiting = await findWaitingServers(server, dial, timeoutMs);
+    if (waiting.length > 0) {
+      const remedy = withPicketInvocation('run picket status for the cause and the remedy');
+      const problem = `there is no quorum: ${waiting.join(', ')} answered, but without a leader`;
+      throw new CommandError(`${problem}; ${remedy}`, ExitCode.unreachable);
+    }
     const check = isFixed ? '' : 'check --server or PICKET_SERVER, and ';
     const remedy = `${check}run ${picket('status')}`;
     throw new CommandError(`${error.detail}; ${remedy}`, ExitCode.unreachable);
   }
+}
+
+/** A server without a quorum grants no session, but answers `srvr`. Empty if any server serves. */
+async function findWaitingServers(server: string, dial: Dial, waitedMs: number): Promise<string[]> {
+  const { hosts } = parseConnectString(server);
+  const timeoutMs = Math.min(PROBE_MS_MAX, waitedMs / 2);
+  const texts = await Promise.all(
+    hosts.map((host) => sendFourLetterWord('srvr', { ...host, dial, timeoutMs })),
+  );
+  const roles = texts.map((text) => parseSrvr(text).role);
+  if (roles.some((role) => role !== null && role !== 'looking')) return [];
+  return hosts.filter((_, index) => roles[index] === 'looking').map(formatHostPort);
 }

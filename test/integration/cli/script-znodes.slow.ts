@@ -7,9 +7,13 @@ import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { connect } from '../../../node/library/index.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
+import { SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import { killAll } from '../../helpers/system/processes.ts';
 
 const hasScript = /util-linux/.test(`${spawnSync('script', ['--version']).stdout}`);
 
@@ -190,4 +194,20 @@ describe('znode commands for scripts', { concurrency: 3, timeout: 600_000 }, () 
     assert.match(watch.output, /exited with code 3 /);
     await fails('picket watch /handled -- ./none', 127, /cannot run \.\/none/);
   });
+});
+
+it('a client over maxClientCnxns is told the likely limit', async (t) => {
+  t.after(killAll);
+  const board = await SetupBoard.create('maxClientCnxns=1');
+  await board.restart();
+  const server = `127.0.0.1:${board.clientPort}`;
+  const first = await connect(server);
+  try {
+    await assert.rejects(connect(server, { timeoutMs: 1000 }), /maxClientCnxns/);
+    const run = (line: string) => runPicket([...line.split(' '), '--server', server]);
+    for (const { output } of await Promise.all(['ls / --timeout 2', '4lw srvr', 'status'].map(run)))
+      assert.match(output, /maxClientCnxns/);
+  } finally {
+    await first.close();
+  }
 });
