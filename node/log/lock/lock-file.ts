@@ -222,9 +222,15 @@ function isOwnerAlive(directory: string, beatMs: number): boolean {
 
 /** The lock owner's pid in this namespace; null if it is not visible. */
 function findHolderPid(directory: string): number | null {
-  const owner = parseLockOwner(fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8'));
-  const lookup = owner === null ? 'hidden' : findProcess(owner);
-  return typeof lookup === 'number' ? lookup : null;
+  const file = path.join(directory, KERNEL_LOCK_NAME);
+  const owner = parseLockOwner(fs.readFileSync(file, 'utf8'));
+  if (owner === null) return null;
+  // In a container, a unit's sandbox can show another boot id. The open file then tells.
+  const { bootId } = currentProcessOwner();
+  const pid = findProcess({ ...owner, bootId });
+  return typeof pid === 'number' && (owner.bootId === bootId || hasFileOpen(pid, file))
+    ? pid
+    : null;
 }
 
 function openOrCreate(file: string): number {

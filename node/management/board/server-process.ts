@@ -48,7 +48,7 @@ export class ServerProcess {
   get pid(): number | null | undefined {
     const pid = lockOwner(this.board.server.config.dataDir);
     if (pid !== null || !this.isManaged) return pid;
-    // In a container, the unit's sandbox can have another boot id, which hides the lock's owner.
+    // systemd knows the process before the lock file names it.
     return Number(querySystemd('show', '--value', '-p', 'MainPID', SERVER_UNIT).text) || null;
   }
 

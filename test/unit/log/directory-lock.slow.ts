@@ -150,6 +150,17 @@ describe('the directory lock', () => {
     lock.release();
   });
 
+  it('finds an owner whose sandbox shows it another boot id', () => {
+    const lock = lockDirectory(directory);
+    const file = path.join(directory, KERNEL_LOCK_NAME);
+    const [pid, startTime] = fs.readFileSync(file, 'utf8').split(' ');
+    fs.writeFileSync(file, `${pid} ${startTime} other-boot 0\n`);
+    assert.equal(lockOwner(directory), process.pid);
+    fs.writeFileSync(file, `${pid} 1${startTime} other-boot 0\n`);
+    assert.equal(lockOwner(directory), null);
+    lock.release();
+  });
+
   it('does not apply to a copy of the directory', async () => {
     const lock = lockDirectory(directory);
     const copy = path.join(directory, 'copy');
