@@ -112,14 +112,14 @@ export async function invite(
 async function admit(board: LocalBoard, secrets: Secrets, channel: Channel): Promise<void> {
   const message = await channel.receive(HANDSHAKE_TIMEOUT_MS);
   if (message === null) return;
-  const { host, sid } = await respond(board, secrets, channel, message);
+  const { host, sid, wasServing } = await respond(board, secrets, channel, message);
   print(`${host} (${channel.remoteAddress}) has received the secrets.`);
   for (const expected of ['added', 'joined']) {
     const { step } = (await channel.receive(STEP_TIMEOUT_MS)) ?? {};
     if (step !== expected) return print(`${host} has not finished joining; see its output.`);
     await updateMembers(board);
   }
-  print(`${host} has joined as server ${sid}.`);
+  print(`${host} ${wasServing ? 'was already serving' : 'has joined'} as server ${sid}.`);
 }
 
 async function respond(
@@ -127,7 +127,7 @@ async function respond(
   secrets: Secrets,
   channel: Channel,
   message: JsonObject,
-): Promise<{ host: string; sid: number }> {
+): Promise<{ host: string; sid: number; wasServing: boolean }> {
   try {
     const request = decodeRequest(message);
     const offer: Offer = { ...(await makeOffer(board, request)), ...secrets };
@@ -137,7 +137,8 @@ async function respond(
         ExitCode.rejected,
       );
     channel.send(offer);
-    return { host: request.server.host, sid: offer.sid };
+    const { sid, onlineSids } = offer;
+    return { host: request.server.host, sid, wasServing: onlineSids.includes(sid) };
   } catch (error) {
     const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.rejected;
     channel.send({ refusal: errorMessage(error), exitCode } satisfies Refusal);

@@ -95,6 +95,7 @@ async function join(
   options: JoinOptions,
 ): Promise<boolean> {
   const offer = await requestOffer(board, channel, address, options);
+  const wasServing = offer.onlineSids.includes(offer.sid) && isRunning(board);
   const others = offer.servers.filter(
     ({ sid }) => sid !== offer.sid && offer.onlineSids.includes(sid),
   );
@@ -115,7 +116,8 @@ async function join(
   board.update(current.servers);
   const summary = await summarize(board, ensemble);
   channel.send({ step: 'joined' });
-  print(`Joined as server ${own.sid}.`, ...summary);
+  const kept = `This board was already serving as server ${own.sid}, and keeps its data.`;
+  print(wasServing ? kept : `Joined as server ${own.sid}.`, ...summary);
   return true;
 }
 

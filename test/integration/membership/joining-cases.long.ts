@@ -99,7 +99,7 @@ test('clocks in 1970 and repeated joins do no harm', {
   const times = () => ['zoo.cfg', 'cluster-key'].map((it) => fs.statSync(b.path(it)).mtime);
   await b.succeeds(join);
   const before = times();
-  await b.succeeds(join, /Joined as server 2/);
+  await b.succeeds(join, /already serving as server 2/);
   assert.deepEqual(times(), before);
 });
 

@@ -45,6 +45,9 @@ test('boards join a standalone server, get a new card and leave, and its data st
   await b.succeeds(`${join} --replace`, /server 2\.\n.*Tolerates 1 failure/);
   assert.match(b.read(), /^picket.domain.2=rack=b$/m);
   assert.match(a.read(), /^server\.3=.*participant/m);
+  const repeated = await c.succeeds(`${join} --replace`, /already serving as server 3, and keeps/);
+  assert.doesNotMatch(repeated, /Joined/);
+  await program.waitFor(/already serving as server 3/);
   assert.equal((await program.stop('SIGINT')).code, 0);
   assert.match(program.output, /joined as server 3.*has ended.*Tolerates 1 failure/s);
 
