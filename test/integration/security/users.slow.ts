@@ -25,6 +25,10 @@ test('users come and go without a restart, for clients and the web UI', async ()
     return client;
   };
   assert.match(await (await get('/api/me', 'super:x')).text(), /sudo picket user add NAME/);
+  const read = async (path: string) => (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
+  const [, script = ''] = /<script[^>]* src="\/?([^"]+)"/.exec(await read('')) ?? [];
+  const hints = (await read(script)).match(/addauth|picket user add ana/g);
+  assert.deepEqual(hints, ['picket user add ana']);
 
   const special = 'grüne "Tür" \\';
   const [output] = await Promise.all([

@@ -109,8 +109,8 @@ function LoginCard({ title }: { readonly title: string }): VNode {
         With <code>picket up</code>, use the login that it printed: the user is <code>super</code>.
       </p>
       <p class="quiet">
-        No user yet? In <code>picket cli</code>, run <code>addauth digest ana:PASSWORD</code>, then
-        run <code>create /ana "" auth::cdrwa</code> and log in as ana.
+        No user yet? On this board, run <code>sudo picket user add ana</code>, and log in with the
+        password that it prints.
       </p>
     </section>
   );

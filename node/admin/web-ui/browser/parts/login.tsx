@@ -77,7 +77,7 @@ function Login({ onDone, requirement }: LoginProps): VNode {
   };
   return (
     <Form action="Log in" onSubmit={submit} hasCancel={requirement === undefined}>
-      <p>{requirement ?? 'Log in as a digest user that appears in an ACL, or as a SASL user.'}</p>
+      <p>{requirement ?? 'Log in as a user from picket user add, or as one that an ACL names.'}</p>
       <Field label="User" autocomplete="username" value={user} onInput={setUser} />
       <Field
         label="Password"
