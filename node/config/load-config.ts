@@ -156,7 +156,9 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     groups,
     weights,
     configVersion,
-    domains: readDomains(settings, membership, voters.max > 0),
+    domains: readDomains(settings, membership, voters.max > 0, {
+      installation: installationOf(text),
+    }),
     reconfigEnabled,
     multiAddressEnabled,
     standaloneEnabled,

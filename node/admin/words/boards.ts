@@ -190,7 +190,7 @@ function cachedDomainFindings(config: PeerConfig, domains: Domains): DomainFindi
   const cached = FINDINGS_CACHE.get(config);
   const { servers } = config;
   if (cached?.servers === servers && cached.domains === domains) return cached.findings;
-  const findings = analyzeDomains(buildQuorumVerifier(config), domains);
+  const findings = analyzeDomains(buildQuorumVerifier(config), domains, config);
   FINDINGS_CACHE.set(config, { servers, domains, findings });
   return findings;
 }

@@ -110,9 +110,9 @@ export function formatFinding({ severity, text }: CheckFinding): string {
 
 /** Warns about failure domains that can break the quorum, and lists those shared by all voters. */
 export function domainLines(config: PeerConfig): { warnings: string[]; summary: string[] } {
-  const { lethal, shared } = analyzeDomains(buildQuorumVerifier(config), config.domains);
-  const warnings = lethal.map((domain) => `${config.file}: ${formatCriticalDomain(domain)}`);
-  return { warnings, summary: shared.map(formatSharedDomain) };
+  const { lethal, shared } = analyzeDomains(buildQuorumVerifier(config), config.domains, config);
+  const warnings = lethal.map((it) => `${config.file}: ${formatCriticalDomain(it, config)}`);
+  return { warnings, summary: shared.map((it) => formatSharedDomain(it, config)) };
 }
 
 function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): CheckFinding {

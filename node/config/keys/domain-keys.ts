@@ -3,7 +3,7 @@
  * `site=lisbon,rack=a,power=ups1`. The names are user-defined. Servers with the same name and value
  * share a domain.
  */
-import type { Domains } from '../../core/boards/domains.ts';
+import { type Domains, formatDomain, type Reader } from '../../core/boards/domains.ts';
 import { type ParsedMembership, parseSidOfKey } from '../membership.ts';
 import type { ServerSpec } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
@@ -18,6 +18,7 @@ export function readDomains(
   settings: Settings,
   membership: ParsedMembership,
   areReported: boolean,
+  reader: Reader,
 ): Domains {
   const domains = new Map<number, ReadonlyMap<string, string>>();
   for (const [key, { value }] of settings.entries()) {
@@ -28,18 +29,20 @@ export function readDomains(
     if (typeof parsed === 'string') settings.problem(key, parsed);
     else domains.set(sid, parsed);
   }
-  if (!areReported) warnAboutMissingDomains(settings, membership.servers, domains);
-  for (const { sid, text } of findSimilarDomains(domains)) settings.warn(`${PREFIX}${sid}`, text);
+  if (!areReported) warnAboutMissingDomains(settings, membership.servers, domains, reader);
+  for (const { sid, text } of findSimilarDomains(domains, reader))
+    settings.warn(`${PREFIX}${sid}`, text);
   return domains;
 }
 
 /** Domains that differ only in case, quotes or separators, and so hide a shared supply or rack. */
 export function* findSimilarDomains(
   domains: Domains,
+  reader?: Reader,
 ): Generator<{ sid: number; text: string; problem: string; remedy: string }> {
   const firstByLetters = new Map<string, { sid: number; domain: string }>();
   for (const [sid, values] of domains) {
-    for (const domain of Array.from(values, (it) => it.join('='))) {
+    for (const domain of Array.from(values, (it) => formatDomain(it.join('='), reader))) {
       // A separator between digits counts: 1-12 is not 11-2.
       const letters = domain.toLowerCase().replace(/(?<!\d)[-_. ]|[-_. ](?!\d)|["'“”‘’]/g, '');
       const first = firstByLetters.get(letters) ?? { sid, domain };
@@ -76,13 +79,15 @@ function warnAboutMissingDomains(
   settings: Settings,
   servers: readonly ServerSpec[],
   domains: Domains,
+  reader: Reader,
 ): void {
   const voters = servers.filter(({ role }) => role === 'participant');
   const names = new Set(voters.flatMap(({ sid }) => [...(domains.get(sid)?.keys() ?? [])]));
   for (const { sid } of voters) {
     const missing = [...names].filter((name) => domains.get(sid)?.has(name) !== true);
     if (missing.length === 0) continue;
-    const message = `does not set ${missing.join(', ')}, unlike other servers`;
+    const kinds = missing.map((it) => formatDomain(it, reader));
+    const message = `does not set ${kinds.join(', ')}, unlike other servers`;
     const key = `${PREFIX}${sid}`;
     settings.warn(key, `${message}; server ${sid} is assumed not to share those domains`);
   }

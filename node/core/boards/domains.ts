@@ -24,7 +24,21 @@ export interface DomainFindings {
   readonly shared: readonly string[];
 }
 
-export function analyzeDomains(verifier: QuorumVerifier, domains: Domains): DomainFindings {
+/** Messages use the words of the reader's kind of installation. */
+export type Reader = { readonly installation: string } | undefined;
+
+const INVENTORY_VARIABLES = new Map([
+  ['site', 'picket_site'],
+  ['rack', 'picket_rack'],
+  ['power', 'picket_supply'],
+  ['switch', 'picket_switch'],
+]);
+
+export function analyzeDomains(
+  verifier: QuorumVerifier,
+  domains: Domains,
+  reader?: Reader,
+): DomainFindings {
   const lethal: CriticalDomain[] = [];
   const shared: string[] = [];
   for (const [kind, domainOf] of groupByKind(verifier, domains)) {
@@ -36,10 +50,16 @@ export function analyzeDomains(verifier: QuorumVerifier, domains: Domains): Doma
       else if (!survivesLossOf(verifier, new Set(sids))) critical.push({ domain, sids });
     }
     if (critical.length === 0) continue;
-    const remedy = suggestRemedy(verifier, kind, domainOf);
+    const remedy = suggestRemedy(verifier, formatDomain(kind, reader), domainOf);
     lethal.push(...critical.map((each) => ({ ...each, remedy })));
   }
   return { lethal, shared };
+}
+
+/** `domain` is a kind, such as `power`, or has a name too, as in `power=ups1`. */
+export function formatDomain(domain: string, reader: Reader): string {
+  if (reader?.installation !== 'ansible') return domain;
+  return domain.replace(/^[^=]+/, (kind) => INVENTORY_VARIABLES.get(kind) ?? kind);
 }
 
 /** Formats server ids, for example `server 2` or `servers 1, 2 and 3`. */
@@ -52,15 +72,17 @@ export function formatServers(sids: readonly number[]): string {
 /** Returns a sentence without a final period. */
 export function formatCriticalDomain(
   critical: Omit<CriticalDomain, 'remedy'> & { remedy?: string },
+  reader?: Reader,
 ): string {
-  const { domain, sids, remedy } = critical;
+  const { sids, remedy } = critical;
+  const domain = formatDomain(critical.domain, reader);
   const problem = `if ${domain} fails, the quorum is lost (${formatServers(sids)})`;
   return remedy === undefined ? problem : `${problem}: ${remedy}`;
 }
 
 /** Returns a sentence without a final period. */
-export function formatSharedDomain(domain: string): string {
-  return `all voters are in ${domain}: if it fails, so does the ensemble`;
+export function formatSharedDomain(domain: string, reader?: Reader): string {
+  return `all voters are in ${formatDomain(domain, reader)}: if it fails, so does the ensemble`;
 }
 
 /** Maps each kind of domain to the domain of each voter, by sid. */

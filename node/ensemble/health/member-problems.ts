@@ -218,14 +218,14 @@ function* lostQuorumProblems(reports: Reports): Findings {
   );
 }
 
-function* domainProblems({ views }: Reports): Findings {
+function* domainProblems({ views, site }: Reports): Findings {
   const view = leaderViewOf(views) ?? views[0];
   if (view === undefined) return;
   const { lethal, shared } = view.domains;
   for (const { remedy, ...domain } of lethal)
-    yield finding('warning', 'config-advice', formatCriticalDomain(domain), remedy);
+    yield finding('warning', 'config-advice', formatCriticalDomain(domain, site), remedy);
   for (const domain of shared)
-    yield finding('note', 'config-advice', formatSharedDomain(domain), 'spread the voters');
-  for (const { problem, remedy } of findSimilarDomains(reportedDomains(view.boards)))
+    yield finding('note', 'config-advice', formatSharedDomain(domain, site), 'spread the voters');
+  for (const { problem, remedy } of findSimilarDomains(reportedDomains(view.boards), site))
     yield finding('warning', 'settings-differ', problem, remedy);
 }

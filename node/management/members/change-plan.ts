@@ -4,7 +4,12 @@
  */
 
 import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
-import { analyzeDomains, type Domains, formatCriticalDomain } from '../../core/boards/domains.ts';
+import {
+  analyzeDomains,
+  type Domains,
+  formatCriticalDomain,
+  type Reader,
+} from '../../core/boards/domains.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import {
   findServer,
@@ -93,6 +98,7 @@ export function findRisks(
   steps: readonly Step[],
   domains: Domains,
   undialable: readonly number[] = [],
+  reader?: Reader,
 ): string[] {
   const risks = new Set<string>();
   const tolerated = toleratedFailures(verifierOf(current), online);
@@ -121,10 +127,12 @@ export function findRisks(
       `server ${dead} is offline, so the larger quorum would need every other voter; ${remedy}`,
     );
   }
-  const criticalIn = (members: Membership) => analyzeDomains(verifierOf(members), domains).lethal;
+  const criticalIn = (members: Membership) =>
+    analyzeDomains(verifierOf(members), domains, reader).lethal;
   const alreadyCritical = criticalIn(current).map(({ domain }) => domain);
   for (const critical of criticalIn(steps.at(-1)?.members ?? current)) {
-    if (!alreadyCritical.includes(critical.domain)) risks.add(formatCriticalDomain(critical));
+    if (!alreadyCritical.includes(critical.domain))
+      risks.add(formatCriticalDomain(critical, reader));
   }
   return [...risks];
 }

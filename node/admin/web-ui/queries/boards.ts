@@ -20,8 +20,8 @@ export function buildBoardsResponse(
     automaticVoters,
   } = view().boards;
   const risks = [
-    ...domains.lethal.map(formatCriticalDomain),
-    ...domains.shared.map(formatSharedDomain),
+    ...domains.lethal.map((it) => formatCriticalDomain(it, runtime.config)),
+    ...domains.shared.map((it) => formatSharedDomain(it, runtime.config)),
   ];
   const tree = treeStateOf(runtime);
   const criticalDomains = [...domains.lethal.map(({ domain }) => domain), ...domains.shared];

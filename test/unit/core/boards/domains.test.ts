@@ -138,10 +138,13 @@ describe('failure domains', () => {
     domains.set(90, new Map([['site', 'porto']]));
     const { lethal, shared } = analyzeDomains(majorityQuorum(3), domains);
     assert.deepEqual(shared, ['site=lisbon']);
-    assert.deepEqual(lethal.map(formatCriticalDomain), [
-      'if power=a fails, the quorum is lost (servers 1 and 2): ' +
-        'add another power=… for server 2',
-    ]);
+    assert.deepEqual(
+      lethal.map((it) => formatCriticalDomain(it)),
+      [
+        'if power=a fails, the quorum is lost (servers 1 and 2): ' +
+          'add another power=… for server 2',
+      ],
+    );
   });
 
   it('match a brute-force result, and the suggested moves fix all of them', () => {
