@@ -32,6 +32,10 @@ options:
     description: Without a directory, give a board without settings the backups of C(picket init).
     type: bool
     default: false
+  remove_default:
+    description: Without a directory, also turn off the backups of C(picket init).
+    type: bool
+    default: false
 '''
 
 EXAMPLES = r'''
@@ -49,9 +53,11 @@ changes:
 '''
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.picket.cluster.plugins.module_utils.peer import places
 from ansible_collections.picket.cluster.plugins.module_utils.peer.board import Board
 from ansible_collections.picket.cluster.plugins.module_utils.setup import backup_timer
 from ansible_collections.picket.cluster.plugins.module_utils.setup.changes import Changes, carry_out
+from ansible_collections.picket.cluster.plugins.module_utils.wanted_file import WantedFile
 
 OPTIONS = {
     'directory': {'type': 'str', 'default': ''},
@@ -59,22 +65,24 @@ OPTIONS = {
     'schedule': {'type': 'str', 'default': ''},
     'same_disk': {'type': 'bool', 'default': False},
     'use_default': {'type': 'bool', 'default': False},
+    'remove_default': {'type': 'bool', 'default': False},
 }
 
 
 def main() -> None:
     module = AnsibleModule(argument_spec=OPTIONS, supports_check_mode=True)
     wanted = backup_timer.Wanted(*(module.params[name] for name in backup_timer.Wanted._fields))
-    carry_out(module, lambda changes: set_up(changes, wanted, module.params['use_default']))
+    carry_out(module, lambda changes: set_up(changes, wanted, module.params))
 
 
-def set_up(changes: Changes, wanted: backup_timer.Wanted, use_default: bool) -> None:
+def set_up(changes: Changes, wanted: backup_timer.Wanted, options: dict[str, bool]) -> None:
     if wanted.directory:
         backup_timer.set_up(changes, wanted)
     else:
-        backup_timer.take_back(changes, Board().data.data_dir)
-        if use_default:
+        backup_timer.take_back(changes, Board().data.data_dir, options['remove_default'])
+        if options['use_default']:
             backup_timer.set_up_default(changes)
+    changes.write(WantedFile(places.BACKUPS_PENDING, state='absent'))
 
 
 if __name__ == '__main__':

@@ -17,6 +17,9 @@ options:
     description: Whether to check if the tree holds data. This may open a session, which is a write.
     type: bool
     default: false
+  broker:
+    description: The host name of an MQTT broker, to check that the board can resolve it.
+    type: str
 '''
 
 EXAMPLES = r'''
@@ -37,6 +40,7 @@ import shutil
 from typing import Optional
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.picket.cluster.plugins.module_utils import addresses
 from ansible_collections.picket.cluster.plugins.module_utils.peer import system
 from ansible_collections.picket.cluster.plugins.module_utils.peer.board import Board
 
@@ -49,21 +53,30 @@ def main() -> None:
         argument_spec={
             'checkout_config': {'type': 'path'},
             'reads_tree': {'type': 'bool', 'default': False},
+            'broker': {'type': 'str'},
         },
         supports_check_mode=True,
     )
-    params = module.params
-    system.conclude(module, lambda: look(params['checkout_config'] or None, params['reads_tree']))
+    system.conclude(module, lambda: look(**module.params))
 
 
-def look(checkout_config: Optional[str], reads_tree: bool) -> dict:
+def look(checkout_config: Optional[str], reads_tree: bool, broker: Optional[str]) -> dict:
+    checkout_config = checkout_config or None
     if not (shutil.which('dpkg') and os.path.isdir('/run/systemd/system')):
         raise system.Failure('The board needs dpkg and systemd: use Raspberry Pi OS or Debian')
     board = Board(checkout_config)
     if board.running and board.mode() is None:
         system.wait_for(board.mode, PATIENCE_SECONDS)
         board = Board(checkout_config)
-    return {'changed': False, 'board': board.report(reads_tree)}
+    report = {**board.report(reads_tree), 'resolves_broker': not broker or resolves(broker)}
+    return {'changed': False, 'board': report}
+
+
+def resolves(host: str) -> bool:
+    try:
+        return bool(addresses.resolve(host, 0, addresses.Deadline(PATIENCE_SECONDS)))
+    except addresses.Unreachable:
+        return False
 
 
 if __name__ == '__main__':

@@ -104,7 +104,7 @@ class Board:
             'in_force': in_force,
             'has_super_login': os.path.exists(places.SUPER_LOGIN),
             'shared_files': shared_files.report(self.settings),
-            'has_init_backups': backup_timer.is_from_init(),
+            'has_init_backups': backup_timer.is_from_init() or backup_timer.is_pending(),
             'sid': self.data.sid,
             'has_served': (self.is_foreign or self.data.remembers_voters or has_earlier_life
                            or self.data.is_repairing),

@@ -22,6 +22,8 @@ BACKUP_SETTINGS = f'{SETTINGS}/backup.env'
 # These two let a run go on where another one was cut off.
 FORMER = f'{SETTINGS}/former-server.json'
 RESTORING = f'{SETTINGS}/restoring.json'
+# Marks a new ensemble until its backups are scheduled, which happens after it begins to serve.
+BACKUPS_PENDING = f'{SETTINGS}/backups-pending'
 
 DATA = '/var/lib/picket'
 DEFAULT_BACKUPS = '/var/backups/picket'

@@ -51,6 +51,10 @@ def is_from_init() -> bool:
     return system.unit_state(places.BACKUP_TIMER).get('UnitFileState') == 'enabled'
 
 
+def is_pending() -> bool:
+    return os.path.exists(places.BACKUPS_PENDING)
+
+
 def set_up_default(changes: Changes) -> None:
     """As `picket join` does. A board with settings, or with a masked timer, stays as it is."""
     if (os.path.exists(places.BACKUP_SETTINGS)
@@ -67,9 +71,10 @@ def set_up_default(changes: Changes) -> None:
         changes.warn(f'has no backup yet: {error}')
 
 
-def take_back(changes: Changes, data_dir: str) -> None:
+def take_back(changes: Changes, data_dir: str, includes_default: bool) -> None:
     """Leaves the backups, and a timer that was set up by hand."""
-    if not (durable.read_text(places.BACKUP_SETTINGS) or '').startswith(HEADER):
+    settings = durable.read_text(places.BACKUP_SETTINGS) or ''
+    if not (settings.startswith(HEADER) or (includes_default and settings == DEFAULT_SETTINGS)):
         return
     for unit in (places.BACKUP_TIMER, places.BACKUP_UNIT):
         services.keep_stopped(changes, unit)

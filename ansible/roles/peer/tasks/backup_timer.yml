@@ -6,4 +6,5 @@
     schedule: "{{ picket_backup_timer_schedule | default('', true) }}"
     same_disk: "{{ picket_backup_timer_same_disk }}"
     use_default: "{{ peer_plan.has_init_backups | default(false) }}"
+    remove_default: "{{ peer_plan.declines_backups | default(false) }}"
   when: picket_role | default('voter') != 'gone'
