@@ -1,7 +1,7 @@
 """The task that makes the plan of the role `peer`, on the controller. See plugin_utils/plan.py."""
 import os
 import re
-from typing import Mapping, Optional
+from typing import Iterable, Mapping, Optional
 
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
@@ -9,13 +9,13 @@ from ansible.utils.display import Display
 
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places
-from ..plugin_utils import brokers, reconfig_settings, self_care
+from ..plugin_utils import brokers, guards, reconfig_settings, self_care, variables
 from ..plugin_utils.cluster import Cluster
 from ..plugin_utils.inventory import HOST_NAME, boards_of, one_line, switch_of
 from ..plugin_utils.mqtt_settings import DEFAULTS, DISCOVERY_PREFIX, TOPIC, settings_of
-from ..plugin_utils.plan import Wish, plan_of
+from ..plugin_utils.plan import WITHOUT_INSTALLATION, Wish, plan_of
 from ..plugin_utils.protection import wanted_of
-from ..plugin_utils.refusal import Refusal
+from ..plugin_utils.refusal import Objection, Refusal
 
 
 class ActionModule(ActionBase):
@@ -56,7 +56,33 @@ def cluster_of(task_vars: Mapping, goal: str) -> Cluster:
             limit = ','.join(f'!{name}' for name in silent)
             reasons.append(f"If the ensemble is serving, you can skip it with --limit '{limit}'")
         raise Refusal(' '.join(reasons))
-    return Cluster(boards_of(hosts, {name: look['board'] for name, look in looks.items()}))
+    reports = {name: look['board'] for name, look in looks.items()}
+    check_variables(hosts, hosts_of(task_vars, 'picket_broker'), reports, goal)
+    cluster = Cluster(boards_of(hosts, reports))
+    refuse_or_warn(guards.loopback_names(cluster), goal)
+    return cluster
+
+
+def check_variables(servers: Mapping, broker_hosts: Mapping, reports: Mapping, goal: str) -> None:
+    served = [it for it in reports.values() if it['has_served']]
+    is_broker_new = bool(broker_hosts) and not any(brokers.URL in it['settings'] for it in served)
+    new = [name for name, it in reports.items()
+           if not it['has_served'] and servers[name].get('picket_role') != 'gone']
+    if is_broker_new:
+        new += [name for name in broker_hosts if name not in servers]
+    refuse_or_warn(variables.unknown(servers, broker_hosts, new), goal)
+    refuse_or_warn(variables.differences(servers, broker_hosts, not served, is_broker_new), goal)
+
+
+def refuse_or_warn(objections: Iterable[Objection], goal: str) -> None:
+    refused = []
+    for text, is_new in objections:
+        if is_new and goal not in WITHOUT_INSTALLATION:
+            refused.append(text)
+        else:
+            Display().warning(text)
+    if refused:
+        raise Refusal(' '.join(refused))
 
 
 def failure_of(name: str, look: Mapping) -> str:
@@ -89,6 +115,8 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
     floating = brokers.floating_address_of(broker_hosts, hosts_of(task_vars, 'picket'))
     brokers.refuse_missing_failover(broker_hosts, floating, cluster, args['goal'])
     mqtt = {'url': text('mqtt_url') or brokers.url_of(broker_hosts, floating, cluster)}
+    if not (text('mqtt_url') or floating):
+        refuse_or_warn(brokers.unknown_host(broker_hosts, mqtt['url'], cluster), args['goal'])
     if boolean(args['has_mqtt_password']):
         mqtt.update(username=text('mqtt_username'), passwordFile=places.MQTT_PASSWORD)
     return Wish(
@@ -105,6 +133,7 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         knows_mqtt_login=boolean(args['knows_mqtt_login']),
         broker_prefixes={} if text('mqtt_url') else broker_prefixes_of(task_vars),
         has_broker_failover=bool(floating),
+        daily_backups=switch_of(text('daily_backups'), 'picket_daily_backups'),
         protection=wanted_of(text, path('certificates') or '.'),
         reconfig=reconfig_settings.Wanted(dynamic, boolean(args['has_super_login'])),
         care=self_care.wanted_of(text),
@@ -113,9 +142,9 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
 
 def broker_prefixes_of(task_vars: Mapping) -> dict:
     for name in task_vars['groups'].get('picket_broker', []):
-        variables = task_vars['hostvars'][name]
-        given = settings_of(name, lambda it: one_line(variables.get(it), f'{it} of {name}'), {})
-        is_used = {TOPIC: bool(variables.get('picket_mqtt_writers')),
+        host = task_vars['hostvars'][name]
+        given = settings_of(name, lambda it: one_line(host.get(it), f'{it} of {name}'), {})
+        is_used = {TOPIC: bool(host.get('picket_mqtt_writers')),
                    DISCOVERY_PREFIX: given.get('picket.mqtt.homeAssistant') == 'true'}
         return {key: given.get(key, value) for key, value in DEFAULTS.items() if is_used[key]}
     return {}

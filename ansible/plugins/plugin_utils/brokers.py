@@ -1,5 +1,5 @@
 """Reads the group picket_broker, and adds the keys of broker failover and catch-up to a plan."""
-from typing import Any, Mapping, Optional
+from typing import Any, Iterator, Mapping, Optional
 
 from ..module_utils import floating_address, zoo_cfg
 from ..module_utils.addresses import format_address
@@ -7,22 +7,16 @@ from ..module_utils.ensemble_text import listed
 from ..module_utils.floating_address import VARIABLE
 from . import board_plan
 from .cluster import Cluster
-from .inventory import one_line
+from .inventory import is_loopback, one_line
 from .mqtt_settings import CATCH_UP, DEFAULTS, TOPIC
 from .packages import order_of
 from .protection import settings_of
 from .protection_guards import version_after
-from .refusal import Refusal
+from .refusal import Objection, Refusal
+from .variables import FOR_ALL_BROKERS, Hosts
 
 FIRST_VERSION = '0.4.0'
 URL, FAST_FAILOVER = 'picket.mqtt.url', 'picket.mqtt.fastFailover'
-# A client must find the same broker wherever the address is.
-_SHARED = (VARIABLE, 'picket_broker_router_id', *(f'picket_mqtt_{it}' for it in (
-    'port', 'username', 'password', 'users', 'writers', 'plugs', 'anonymous', 'persistence',
-    'topic', 'home_assistant', 'home_assistant_prefix', 'catch_up', 'websockets_port')))
-
-# The variables of each host, by name.
-Hosts = Mapping[str, Mapping[str, Any]]
 
 
 def floating_address_of(brokers: Hosts, boards: Hosts) -> str:
@@ -35,7 +29,8 @@ def floating_address_of(brokers: Hosts, boards: Hosts) -> str:
         return ''
     (first, variables), *others = brokers.items()
     for name, other in others:
-        for variable in _SHARED:
+        # A client must find the same broker wherever the address is.
+        for variable in FOR_ALL_BROKERS:
             if other.get(variable) != variables.get(variable):
                 raise Refusal(f'{variable} differs between the brokers {first} and {name}: set it '
                               'once, for all.')
@@ -56,11 +51,31 @@ def url_of(brokers: Hosts, floating: str, cluster: Cluster) -> Optional[str]:
         raise Refusal(f'The group picket_broker has {listed(brokers)}: set {VARIABLE} to an unused '
                       'address for them to share, or keep one host. See docs/use/mqtt-failover.md.')
     for name, variables in brokers.items():
-        is_peer = any(board.name == name and board.role != 'gone' for board in cluster.boards)
-        host = variables.get('picket_address') or variables.get('ansible_host') or name
+        host = floating or _host_of(name, variables, cluster)
         port: Any = one_line(variables.get('picket_mqtt_port', 1883), 'picket_mqtt_port')
-        return f'mqtt://{format_address(floating or (name if is_peer else host), port)}'
+        return f'mqtt://{format_address(host, port)}'
     return None
+
+
+def unknown_host(brokers: Hosts, url: str, cluster: Cluster) -> Iterator[Objection]:
+    """`url` is that of `url_of`. Its host may be an SSH alias, a tunnel or the control node."""
+    names = {it.name for it in cluster.boards if it.role != 'gone'}
+    for name, variables in brokers.items():
+        host = _host_of(name, variables, cluster)
+        lost = [it for it in cluster.seen
+                if is_loopback(host) or not (it.found or {}).get('resolves_broker', True)]
+        if lost and not names & {name, host}:
+            yield Objection(
+                f'{listed(lost)} cannot find the broker as {host}: set picket_address for {name} '
+                'to its IP address on the network of the boards.',
+                all(settings_of(it).get(URL) != url for it in cluster.witnesses))
+
+
+def _host_of(name: str, variables: Mapping[str, Any], cluster: Cluster) -> str:
+    for board in cluster.boards:
+        if board.name == name and board.role != 'gone':
+            return str(cluster.line_of(board.sid).host) if is_loopback(name) else name
+    return str(variables.get('picket_address') or variables.get('ansible_host') or name)
 
 
 def refuse_missing_failover(brokers: Hosts, floating: str, cluster: Cluster, goal: str) -> None:

@@ -1,14 +1,14 @@
 """What has to hold before a playbook touches any board. Each guard raises Refusal or returns."""
 import re
-from typing import Iterable
+from typing import Iterable, Iterator
 
 from ..module_utils import zoo_cfg
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import credentials, places
 from .cluster import Cluster, members_text, voters_of
-from .inventory import is_address
+from .inventory import is_address, is_loopback
 from .mqtt_settings import LOGIN_FILE, WRITABLE
-from .refusal import Refusal
+from .refusal import Objection, Refusal
 
 # A peer would not find its data, or clients their server, if one of these changed.
 FIXED_KEYS = ('dataDir', 'dataLogDir', 'clientPort', 'clientPortAddress')
@@ -82,6 +82,23 @@ def boards_fit(cluster: Cluster) -> None:
             f'{listed(cluster.leaders)} each claim to be the leader. If this persists on a second '
             'run, they are separate ensembles: compare the server lines in their zoo.cfg files.'
         )
+
+
+def loopback_names(cluster: Cluster) -> Iterator[Objection]:
+    """The name of a new member goes into its server line, and into every board's /etc/hosts."""
+    for board in (each for each in cluster.boards if each.role != 'gone'):
+        is_member = bool(cluster.witnesses) and board.sid in cluster.members
+        host = cluster.line_of(board.sid).host
+        if is_member and is_loopback(host) and not is_address(host):
+            yield Objection(
+                f'The line server.{board.sid} has the name {host}, so /etc/hosts maps that name to '
+                f'{board} on every board. To correct it, remove the server and add it again under '
+                'its host name, with picket.cluster.reconfigure.', False)
+        elif is_loopback(board.name):
+            yield Objection(
+                f'The name {board} means a different computer on each board: list this board '
+                f'under its host name, like "board{board.sid} ansible_connection=local '
+                f'picket_id={board.sid}".', not is_member)
 
 
 def all_seen(cluster: Cluster) -> None:

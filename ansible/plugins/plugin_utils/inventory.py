@@ -1,5 +1,4 @@
 """A board as the inventory wants it, beside what was found on it."""
-import difflib
 import ipaddress
 import re
 from dataclasses import dataclass
@@ -15,24 +14,13 @@ PAGES = ('off', 'local', 'read', 'write')
 # By variable, the name of the failure domain in zoo.cfg.
 DOMAINS = {'picket_site': 'site', 'picket_rack': 'rack', 'picket_supply': 'power',
            'picket_switch': 'switch'}
-VARIABLES = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
-             'picket_supervisor_port', 'picket_checkout_config', 'picket_settings', *DOMAINS,
-             'picket_addresses', 'picket_domain', 'picket_packages', 'picket_version',
-             'picket_backup', 'picket_backups', 'picket_reboot', 'picket_timeout',
-             'picket_min_epoch',
-             'picket_accept_pause', 'picket_mqtt_url', 'picket_mqtt_password', 'picket_page',
-             'picket_isos_port', 'picket_cluster_tls', 'picket_key_version', 'picket_client_tls',
-             'picket_tls_port', 'picket_tls_clients', 'picket_certificates', 'picket_mqtt_writers',
-             'picket_backup_timer_dir', 'picket_backup_timer_keep', 'picket_backup_timer_schedule',
-             'picket_backup_timer_same_disk', 'picket_dynamic_reconfig', 'picket_super_login',
-             'picket_repair', 'picket_voters', 'picket_broker_floating_address',
-             'picket_broker_router_id', 'picket_mqtt_websockets_port', *mqtt_settings.KEYS)
 REPAIR, VOTERS, ELIGIBLE = 'picket.repair', 'picket.voters', 'picket.voters.eligible'
 # Keys that picket_settings must not have, and what to use instead.
 _REPLACED = {'picket.cluster.tls': 'picket.cluster.secure',
              'picket.cluster.secondKeyFile': 'picket.cluster.secure',
              REPAIR: 'picket_repair', VOTERS: 'picket_voters', ELIGIBLE: 'picket_role'}
 HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
+_LOCALHOST = re.compile(r'(.*\.)?(localhost[46]?|ip6-localhost|ip6-loopback)(\..*)?', re.I)
 _WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')
 
 
@@ -55,6 +43,8 @@ class Board:
         return self.name
 
     def names_in(self, domain: str) -> list:
+        if is_loopback(self.name):
+            return []
         short = self.name.removesuffix('.local')
         return [short if '.' in short else f'{short}.{domain}', short, self.name]
 
@@ -94,6 +84,13 @@ def is_address(text: Any) -> bool:
     return True
 
 
+def is_loopback(host: str) -> bool:
+    """Whether the name or address means a different computer on each computer that uses it."""
+    if is_address(host):
+        return ipaddress.ip_address(host).is_loopback or ipaddress.ip_address(host).is_unspecified
+    return bool(_LOCALHOST.fullmatch(host))
+
+
 def one_line(value: Any, what: str) -> str:
     """A value as zoo.cfg has it. A second line would be a second setting."""
     if isinstance(value, bool):
@@ -119,7 +116,6 @@ def _reader(name: str, variables: Mapping) -> mqtt_settings.Variables:
 
 def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
     text = _reader(name, variables)
-    _refuse_typos(name, variables)
     if not (HOST_NAME.fullmatch(name) or is_address(name)):
         raise Refusal(f'{name!r} is not a valid host name: use letters, digits and hyphens.')
     sid, role, address = text('picket_id'), text('picket_role') or 'voter', text('picket_address')
@@ -129,8 +125,9 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
         )
     if role not in ROLES:
         raise Refusal(f'picket_role of {name} is {role}: it must be voter, observer or gone.')
-    if address and not is_address(address):
-        raise Refusal(f'picket_address of {name} is {address}: it must be an IP address.')
+    if address and (not is_address(address) or is_loopback(address)):
+        raise Refusal(f'picket_address of {name} is {address}: it must be an IP address that the '
+                      'other boards can reach.')
     for variable in DOMAINS:
         if re.search('[,=]', text(variable)):
             raise Refusal(f'{variable} of {name} is {text(variable)}: remove commas and = signs.')
@@ -145,7 +142,7 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
         sid=int(sid),
         role=role,
         given_address=address or None,
-        ssh_address=ssh if is_address(ssh) else None,
+        ssh_address=ssh if is_address(ssh) and not is_loopback(ssh) else None,
         domain=','.join(f'{word}={text(each)}' for each, word in DOMAINS.items() if text(each)),
         power=text('picket_power'),
         settings=settings,
@@ -164,19 +161,6 @@ def _http_settings(name: str, page: str, isos_port: str) -> dict:
                       'to 65535, usually 2058.')
     settings = {'picket.page': page, 'picket.isos.port': isos_port}
     return {key: value for key, value in settings.items() if value}
-
-
-def _refuse_typos(name: str, variables: Mapping) -> None:
-    """Ansible takes any variable, and `picket_rol=observer` would make a voter."""
-    for variable in variables:
-        if variable.startswith('picket_') and variable not in VARIABLES:
-            for meant in difflib.get_close_matches(variable, VARIABLES, 1, 0.9):
-                # A long common prefix makes `picket_supervisor_host` close to `..._port`.
-                words, wanted = variable.split('_'), meant.split('_')
-                if len(words) == len(wanted) and not all(
-                        difflib.get_close_matches(a, [b], 1, 0.65) for a, b in zip(words, wanted)):
-                    raise Refusal(f'{name} has the unknown variable {variable}: check its name.')
-                raise Refusal(f'{name} has the unknown variable {variable}: did you mean {meant}?')
 
 
 def _settings(name: str, given: Any) -> dict:

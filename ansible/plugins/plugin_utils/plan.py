@@ -29,7 +29,7 @@ from .rounds import State, all_rounds
 
 _PACKAGED = (guards.no_checkout, guards.no_apache)
 _STEADY = (guards.no_restore, guards.boards_fit, guards.same_members)
-_WITHOUT_INSTALLATION = ('reboot', 'backup', 'give_back', 'reset')
+WITHOUT_INSTALLATION = ('reboot', 'backup', 'give_back', 'reset')
 GUARDS = {
     'site': (*_PACKAGED, *_STEADY),
     'upgrade': (guards.no_apache, *_STEADY, guards.all_have_peers),
@@ -66,6 +66,7 @@ class Wish:
     # By key, the topic prefixes that the ACL of the inventory's broker depends on.
     broker_prefixes: dict = field(default_factory=dict)
     has_broker_failover: bool = False
+    daily_backups: Optional[bool] = None
     protection: Wanted = Wanted()
     reconfig: reconfig_settings.Wanted = reconfig_settings.Wanted()
     care: self_care.Wanted = self_care.Wanted()
@@ -79,7 +80,7 @@ def plan_of(cluster: Cluster, wish: Wish) -> dict:
     if 'boards' not in plan:
         return plan
     protection = ProtectionPlan(cluster, wish.protection, plan)
-    writes_files = wish.goal not in _WITHOUT_INSTALLATION
+    writes_files = wish.goal not in WITHOUT_INSTALLATION
     plan = protection.change() if wish.goal == 'secure' else protection.keep(writes_files)
     if wish.goal == 'secure' and plan['rounds'] and not wish.may_pause:
         guards.can_spare_one(cluster)
@@ -130,6 +131,10 @@ def _unprotected_plan(cluster: Cluster, wish: Wish) -> dict:
 def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
     addresses = {it.name: cluster.address_of(it) for it in cluster.boards if it.role != 'gone'}
     named = {**cluster.members, **members}
+    has_backups = wish.daily_backups
+    if has_backups is None:
+        reports = [each.found['has_init_backups'] for each in cluster.witnesses]
+        has_backups = any(reports) or not reports
     return {
         'turns': [board.name for board in boards],
         'boards': _parts(cluster, wish, boards, members),
@@ -138,7 +143,9 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
             for board in cluster.seen
         },
         'addresses': addresses,
-        'has_init_backups': any(each.found['has_init_backups'] for each in cluster.witnesses),
+        'has_init_backups': has_backups,
+        'declines_backups': wish.daily_backups is False,
+        'is_new': not cluster.witnesses,
         'pages': page_urls(cluster),
         'servers': _servers(cluster, members),
         'observers': sorted(set(members) & set(cluster.by_sid) - voters_of(members)),
@@ -166,7 +173,7 @@ def _parts(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
 
 def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
     package = None
-    if wish.goal not in _WITHOUT_INSTALLATION:
+    if wish.goal not in WITHOUT_INSTALLATION:
         if wish.mqtt and not wish.knows_mqtt_password:
             guards.no_mqtt_login(cluster)
         given = {**board_plan.outside_block(cluster, board), **board.settings}

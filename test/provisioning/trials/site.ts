@@ -13,3 +13,17 @@ test('site.yml sets up three boards that serve', async () => {
   await site.assertStage('require');
   await site.runOnAll('picket status | grep ^Healthy; systemctl is-active picket-host');
 });
+
+test('the new ensemble has daily backups, which a second run keeps', async () => {
+  const { changed, output } = await site.play('site');
+  assert.equal(changed, 0, output);
+  assert.doesNotMatch(output, /unknown variable|whole ensemble/);
+  await site.runOnAll(`systemctl is-active picket-backup.timer
+    ls /var/backups/picket/*.backup; test ! -e /etc/picket/backups-pending`);
+});
+
+test('picket_daily_backups=false turns the timer off, and keeps the backups', async () => {
+  await site.play('site', '-e', 'picket_daily_backups=false', '--limit', 'board2');
+  await site.rig.board(2).sh(`test "$(systemctl is-enabled picket-backup.timer)" = disabled
+    ls /var/backups/picket/*.backup`);
+});

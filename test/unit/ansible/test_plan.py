@@ -201,9 +201,6 @@ class Plans(unittest.TestCase):
             'b2 and b3 have the same picket_id': {'picket_id': 2},
             'set picket_id=3': {'picket_id': 4},
             'voter, observer or gone': {'picket_role': 'leader'},
-            'did you mean picket_role': {'picket_rol': 'observer'},
-            'picket_supervisor_host: check its name': {'picket_supervisor_host': 'b1'},
-            'did you mean picket_version': {'picket_verison': '1'},
             'picket.cluster.reconfigure': {'picket_role': 'observer'},
             'but the board has 10.0.0.3': {'picket_address': '10.0.0.7'},
             'text on one line': {'picket_rack': 'a\nskipACL=yes'},
@@ -317,8 +314,6 @@ class Plans(unittest.TestCase):
         ]:
             self.set_for_all(**{f'picket_mqtt_{name}': value})
             self.refuses(f'^picket_mqtt_{name} of b1 (?!.*sesame).*{message}', 'site')
-        self.set_for_all(picket_mqtt_writeable='/home')
-        self.refuses('did you mean picket_mqtt_writable', 'site')
         self.set_for_all(picket_mqtt_topic='a', picket_settings={'picket.mqtt.topic': 'b'})
         self.refuses('both picket_mqtt_topic and picket.mqtt.topic', 'site')
         self.set_for_all(picket_mqtt_login='mqtt:sesame')

@@ -5,6 +5,9 @@ picket_base_clock: true
 # Time servers in addition to those in chrony.conf.
 picket_base_time_servers: []
 
+# The boards' addresses by inventory name, for chrony. The playbooks set this.
+# picket_addresses: {board1: 192.168.1.11}
+
 # Enable the hardware watchdog, which reboots the board if the kernel hangs.
 picket_base_watchdog: true
 

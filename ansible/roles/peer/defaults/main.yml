@@ -1,5 +1,7 @@
 ---
-# Ensemble-wide variables. See inventory-sample.ini for the per-board variables.
+# The playbooks take the known variables from the roles' defaults, so a variable without a default
+# is declared in a comment. Those above the heading of the per-board variables must agree among the
+# hosts. See docs/reference/ansible.md.
 
 # Required. Prevents mixing up the boards of two ensembles. A reset prompts for this name.
 picket_name: ""
@@ -12,6 +14,20 @@ picket_version: ""
 
 # The URL of an MQTT broker to use instead of the one in the group picket_broker.
 picket_mqtt_url: ""
+# The servers' login at the broker.
+# picket_mqtt_username: picket
+# picket_mqtt_password: PASSWORD
+# The settings of the MQTT bridge. An unset variable writes no key.
+# picket_mqtt_topic: picket
+# picket_mqtt_include: [/home]
+# picket_mqtt_exclude: [/home/private]
+# picket_mqtt_values: true
+# picket_mqtt_catch_up: true
+# picket_mqtt_writable: [/home]
+# picket_mqtt_writes_per_minute: 600
+# picket_mqtt_login: USER:PASSWORD
+# picket_mqtt_home_assistant: true
+# picket_mqtt_home_assistant_prefix: homeassistant
 
 # The directory for backups, and the backup file to restore.
 picket_backups: "{{ inventory_dir }}/backups"
@@ -19,13 +35,9 @@ picket_backup: ""
 # The lowest epoch for writes after a restore. With 0, it follows from the backup.
 picket_min_epoch: 0
 
-# Turns on scheduled backups into this directory on the board. These four can be set per board.
-picket_backup_timer_dir: ""
-picket_backup_timer_keep: 14
-# A calendar event of systemd, such as hourly (default: daily).
-picket_backup_timer_schedule: ""
-# Accept a directory on the data's own file system.
-picket_backup_timer_same_disk: false
+# Daily backups on each board's own disk, as after picket init: true or false. By default, a new
+# ensemble has them, and an existing one keeps its setting.
+picket_daily_backups: ""
 
 # Change the members without restarts: true or false. By default, a new ensemble has it, and an
 # existing one keeps its setting.
@@ -64,3 +76,29 @@ picket_timeout: 300
 picket_accept_pause: false
 # Allow a reset with --limit to erase voters that the remaining boards need for a quorum.
 picket_give_up: false
+# The ensemble's name, to reset it without a prompt.
+# picket_confirm: kitchen
+
+# Per-board variables
+
+# picket_id: 1
+# picket_role: voter
+# picket_address: 192.168.1.11
+# picket_site: home
+# picket_rack: a
+# picket_supply: left
+# picket_switch: upper
+# picket_power: supervisor,board=1
+# picket_page: local
+# picket_isos_port: 2058
+# picket_settings: {maxClientCnxns: 200}
+# picket_mqtt_replay_bytes: 1048576
+# picket_checkout_config: /home/pi/picket/zoo.cfg
+
+# Turns on scheduled backups into this directory on the board.
+picket_backup_timer_dir: ""
+picket_backup_timer_keep: 14
+# A calendar event of systemd, such as hourly (default: daily).
+picket_backup_timer_schedule: ""
+# Accept a directory on the data's own file system.
+picket_backup_timer_same_disk: false

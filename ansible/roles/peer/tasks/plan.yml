@@ -4,6 +4,12 @@
   picket.cluster.picket_board_info:
     checkout_config: "{{ picket_checkout_config | default(omit) }}"
     reads_tree: "{{ peer_goal | default('site') == 'restore' }}"
+    broker: >-
+      {{ '' if not peer_broker or peer_broker in groups.picket | default([]) else
+         hostvars[peer_broker].picket_address | default('', true)
+         or hostvars[peer_broker].ansible_host | default(peer_broker, true) }}
+  vars:
+    peer_broker: "{{ (groups.picket_broker | default([]) + ['']) | first }}"
   register: peer_found
   # The next task reports unreachable and failed boards, and explains how to proceed.
   ignore_unreachable: true
@@ -28,6 +34,7 @@
     knows_mqtt_login: "{{ picket_mqtt_login is defined }}"
     dynamic_reconfig: "{{ picket_dynamic_reconfig }}"
     has_super_login: "{{ picket_super_login | default('', true) != '' }}"
+    daily_backups: "{{ picket_daily_backups }}"
     repair: "{{ picket_repair }}"
     voters: "{{ picket_voters }}"
     cluster_tls: "{{ picket_cluster_tls }}"

@@ -1,4 +1,11 @@
 ---
+# After an interruption, the next run finds a serving ensemble, and would leave it without backups.
+- name: Record that the daily backups are pending
+  picket.cluster.picket_files:
+    files:
+      - { path: /etc/picket/backups-pending, content: "" }
+  when: peer_has_turn and peer_plan.is_new and peer_plan.has_init_backups
+
 # These servers are not serving, so they can all start in parallel.
 - name: Install and start the servers that are not serving
   picket.cluster.picket_peer:
