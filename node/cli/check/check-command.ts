@@ -22,7 +22,6 @@ import { exposureLines, listExposures } from '../../management/checks/exposures.
 import { checkFile, isRefusedIfNew } from '../../management/checks/judge.ts';
 import { checkStoredMembers } from '../../management/checks/member-findings.ts';
 import { probePorts } from '../../management/checks/port-findings.ts';
-import { withPicketInvocation } from '../../management/command/invocation.ts';
 import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
@@ -121,7 +120,7 @@ function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): 
     key: problem.key,
     ...problem.id,
     ...(severity === 'warning' && isRefusedIfNew(problem) && { isRefusedIfNew: true }),
-    text: withPicketInvocation(formatProblem(problem)),
+    text: formatProblem(problem),
   };
 }
 

@@ -60,7 +60,7 @@ export async function refuseMemberAddress(
           "still has the ensemble's data, and waits for a quorum. Nothing was changed",
         ExitCode.rejected,
         'To abandon that data, stop the other servers for good. To keep it, follow the advice ' +
-          `of: ${picket('status')} --server ${formatHostPort(address)}`,
+          `of: ${picket('status --server')} ${formatHostPort(address)}`,
       );
     }
     // Boards may have joined or left since the backup, so the current list counts.

@@ -4,6 +4,7 @@ import { formatHostPort, parseConnectString } from '../../client/connect-string.
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { parseSrvr } from '../../client/srvr-response.ts';
 import type { Dial } from '../../client/transport.ts';
+import { picket } from '../../formats/picket-command.ts';
 import { checkPath } from '../../library/arguments.ts';
 import { LibraryClient } from '../../library/client.ts';
 import { Connection } from '../../library/connection.ts';
@@ -80,7 +81,7 @@ export async function connectTo(
     if (!isError(error, 'Timeout')) throw error;
     const waiting = await findWaitingServers(server, dial, timeoutMs);
     if (waiting.length > 0) {
-      const remedy = withPicketInvocation('run picket status for the cause and the remedy');
+      const remedy = `run ${picket('status')} for the cause and the remedy`;
       const problem = `there is no quorum: ${waiting.join(', ')} answered, but without a leader`;
       throw new CommandError(`${problem}; ${remedy}`, ExitCode.unreachable);
     }
