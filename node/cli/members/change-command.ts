@@ -96,7 +96,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       throw new CommandError(`server ${promoted.sid} has moved; ${remedy}`);
     }
     const domains = new Map([...reportedDomains(actual), ...readDomains(local, joining)]);
-    const risks = findRisks(current, online, steps, domains, unreliable, local);
+    const risks = findRisks(current, online, steps, domains, atRisk, local);
     if (risks.length > 0 && !options.force) {
       throw new CommandError(
         `${risks.join('; ')}. To go ahead anyway, add --force`,
