@@ -58,7 +58,8 @@ for (const [cause, lookUp] of [
     assert.match(line, /^warning: .*a start would wait for it/);
     assert.ok(NAME_UNAVAILABLE.exec(line)?.slice(1).includes('board1'), line);
     const code = 'address-unavailable';
-    assert.deepEqual(fields, { severity: 'warning', key: 'server.1', code, host: 'board1' });
+    const released = { severity: 'warning', key: 'server.1', code, host: 'board1' };
+    assert.deepEqual(fields, { ...released, isRefusedIfNew: true });
   });
 }
 
