@@ -19,19 +19,25 @@ import {
   SKIPPED_MARKER,
 } from '../../management/board/backup-timer.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
-import { BACKUP_TIMER } from '../../management/board/systemd.ts';
+import { BACKUP_TIMER, BACKUP_UNIT, querySystemd } from '../../management/board/systemd.ts';
 import type { Survey } from '../../management/members/survey.ts';
 import { type BackupTimes, readLastBackup } from '../../server/last-backup.ts';
 import { listBackups } from '../backup/backup-names.ts';
 
 /** The same limit as in the alert PicketBackupOld. */
 const AGE_MS_MAX = 2 * 86_400_000;
+const RETRY = `sudo systemctl start ${BACKUP_UNIT}`;
 const REMEDY =
   'read journalctl -u picket-backup on that board, and take a backup. If it is to take no more ' +
   'backups, see docs/operate/backup.md, "Monitoring"';
+const OWN_REMEDY = `read journalctl -u picket-backup, fix the cause, and run: ${RETRY}`;
 
 export function* backupFindings({ config, unit }: LocalServer, { views }: Survey): Findings {
-  if (unit !== undefined) yield* skippedFindings(views.get(config.sid)?.ensembleId);
+  const hasTimer = unit !== undefined && readTimerState() === 'enabled';
+  const wasSkipped = unit !== undefined && fs.existsSync(SKIPPED_MARKER) && hasDefaultSettings();
+  const hasFailed = hasTimer && !wasSkipped && hasUnitFailed();
+  if (wasSkipped) yield* skippedFindings(views.get(config.sid)?.ensembleId);
+  if (hasFailed) yield finding('warning', 'backup', "this board's last backup failed", OWN_REMEDY);
   const timesBySid = new Map<number, BackupTimes>();
   const stored = config.dataDir === '' ? undefined : readLastBackup(config.dataDir);
   if (stored?.seconds) timesBySid.set(config.sid, stored);
@@ -49,6 +55,10 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
     );
   const [latest, external] = [findLatest('seconds'), findLatest('externalSeconds')];
   const [age, externalAge] = [latest, external].map(({ seconds }) => formatIfOld(seconds));
+  // The backups of the other boards must not hide that this one's have stopped.
+  const ownAge = stored?.seconds ? formatIfOld(stored.seconds) : undefined;
+  if (hasTimer && !wasSkipped && !hasFailed && age === undefined && ownAge !== undefined)
+    yield finding('warning', 'backup', `this board's latest backup is ${ownAge}`, OWN_REMEDY);
   if (latest.seconds === 0) {
     const servers = formatServers([...timesBySid.keys()]);
     const text = `the backup timer of ${servers} has taken no backup yet`;
@@ -87,7 +97,6 @@ function describeTurningOn(config: PeerConfig): string {
 }
 
 function* skippedFindings(ensembleId: string | undefined): Findings {
-  if (!fs.existsSync(SKIPPED_MARKER) || !hasDefaultSettings()) return;
   const ids = listBackups(fs.readdirSync(DEFAULT_DIRECTORY)).map((it) => it.ensembleId);
   const earlier = [...new Set(ids)].filter((it) => ensembleId && it !== null && it !== ensembleId);
   const patterns = earlier.map((id) => `${DEFAULT_DIRECTORY}/*-${id}-*.backup`).join(' ');
@@ -96,6 +105,10 @@ function* skippedFindings(ensembleId: string | undefined): Findings {
     : `free up space, or ${ELSEWHERE_REMEDY}`;
   const text = "this board's last daily backup was skipped, because it would have crowded the card";
   yield finding('warning', 'backup', text, remedy);
+}
+
+function hasUnitFailed(): boolean {
+  return querySystemd('show', '--value', '-p', 'ActiveState', BACKUP_UNIT).text === 'failed';
 }
 
 function formatIfOld(seconds: number): string | undefined {

@@ -16,6 +16,7 @@ import { describeProcess, findServerOn } from '../../management/board/processes.
 import { listLocalPorts } from '../../management/checks/port-findings.ts';
 import { boardOf, type Survey, viewOf } from '../../management/members/survey.ts';
 import { packageVersion } from '../../management/package-files.ts';
+import { predictStart } from '../../offline/start-prediction.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { changeFindings } from './change-findings.ts';
 
@@ -32,6 +33,8 @@ const IF_MEMBER = 'if it replaces a member, follow the advice of picket status o
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
   const { config, sid, process, unit } = local;
+  // The check of the configuration reports this, and that the server would refuse to start.
+  if (config.hasLeft && sid === null && predictStart(config).kind === 'refuse') return;
   if (unit?.get('UnitFileState') === 'disabled' && attempt(() => wasNeverSetUp(local))) {
     const remedy = `${IF_MEMBER}; for a new ensemble, run: ${boardCommand(config, 'init')}`;
     yield finding('error', 'not-running', 'this board was never set up', remedy);

@@ -53,9 +53,12 @@ export function findLocalServer(
   const pid = config.dataDir === '' ? undefined : lockOwner(config.dataDir);
   const running = typeof pid === 'number' ? readProcess(pid) : undefined;
   const unit = readUnit(config.file);
+  // Without myid, the id is a standalone server's default, which another board may have.
+  const hasNoId =
+    config.hasLeft && pid === undefined && !statOf(path.join(config.dataDir, MY_ID_FILE_NAME));
   return {
     config,
-    sid: typeof ownSid === 'number' ? ownSid : null,
+    sid: typeof ownSid === 'number' && !hasNoId ? ownSid : null,
     isRunning: pid !== undefined,
     process: running,
     unit,

@@ -54,7 +54,9 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
     const scripts = {
       picket: `exec ${process.execPath} ${MAIN} "$@"`,
       systemctl: `case $* in
-        'start picket-backup.service') PICKET_BACKUP_KEEP=14; . ${SETTINGS}; exec ${command} ;;
+        'start picket-backup.service') PICKET_BACKUP_KEEP=14; . ${SETTINGS}
+          echo failed >${dir}/state; ${command} && echo inactive >${dir}/state; exit ;;
+        show*ActiveState*picket-backup.service) exec cat ${dir}/state ;;
         'is-enabled picket-backup.timer') cat ${dir}/timer; grep -qx enabled ${dir}/timer; exit ;;
         'enable --now picket-backup.timer') echo enabled >${dir}/timer ;;
         disable*picket-backup.timer*) echo disabled >${dir}/timer ;;
@@ -107,6 +109,16 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
     sh(init);
     assert.equal(backups().length, 1);
     assert.match(doctor(), /^note: no known backup is off .*\n.*backup DIRECTORY --daily/m);
+  });
+
+  it('are reported by doctor as soon as one fails, until its remedy is followed', () => {
+    sh(`mv ${DIRECTORY} ${DIRECTORY}.away`);
+    runTimer(ExitCode.invalidInvocation);
+    const report = doctor();
+    sh(`mv ${DIRECTORY}.away ${DIRECTORY}`);
+    const [, remedy = 'false'] = /^warning: .*backup failed\n.*: sudo (.*)/m.exec(report) ?? [];
+    sh(remedy);
+    assert.doesNotMatch(doctor(), /^warning: .*backup/m);
   });
 
   it('give way on a crowded card, except for the latest and those of other ensembles', () => {
