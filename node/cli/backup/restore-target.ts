@@ -14,6 +14,7 @@ import {
   RecoveryUnfinishedError,
 } from '../../log/errors.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import { lockOwner } from '../../log/lock/lock-file.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { listInterfaces } from '../../names/interfaces.ts';
 import type { LookupError } from '../../names/lookup-error.ts';
@@ -25,6 +26,10 @@ import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {
+  if (lockOwner(config.dataDir) !== undefined) {
+    const remedy = 'Add --manage-services, or stop the server and run this command again';
+    throw new CommandError(`a server is using ${config.dataDir}`, ExitCode.dataDirInUse, remedy);
+  }
   expectStopped(config);
   checkDirectories(config);
   if (config.mode === 'standalone') return [];

@@ -11,6 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { boardCommand } from '../../config/remedies.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { ROLES_ARE_AUTOMATIC } from '../../core/boards/self-care-format.ts';
 import { printableLines } from '../../core/printable.ts';
@@ -108,7 +109,9 @@ function recover(config: PeerConfig, target: Target, flags: RecoverOptions): Pro
     } catch (error) {
       if (!(error instanceof DataDirLockedError) || flags.reinstate) throw error;
       if ((await preview(config, target, flags)) === null) return ExitCode.ok;
-      const next = 'Stop it, leave the other survivors running, and run this command again.';
+      const next =
+        'Leave the other survivors running. Stop this one and run this command again, or run: ' +
+        boardCommand(config, 'recover --manage-services');
       throw new CommandError(
         'This server is the next to be recovered',
         ExitCode.dataDirInUse,

@@ -4,6 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { connect } from '../../../node/library/index.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import {
   awaitStatus,
   form,
@@ -120,6 +121,14 @@ describe('--manage-services on boards that have joined', () => {
     await a.refuses('recover --manage-services --yes', 49, /nothing to recover/);
     for (const board of [b, c]) systemds.get(board)?.kill();
     await awaitStatus(a, /^Unhealthy/);
+    const server = `--server 127.0.0.1:${a.clientPort}`;
+    const [removal, read] = await Promise.all([
+      a.run(`members remove 3 ${server}`),
+      runPicket(`get /kept --timeout 2 ${server}`.split(' ')),
+    ]);
+    for (const exit of [removal, read]) assertExit(exit, 42, /^[^(]*there is no quorum.* status/);
+    await a.refuses('recover', 22, /next to be recovered.* recover --manage-services \S+zoo.cfg$/m);
+    await a.refuses(`restore ${a.path('own.backup')} --yes`, 22, /Add --manage-services/);
     await a.refuses('recover --manage-services', 49, /will be LOST.*not confirmed/s);
     assert.equal(pidOf(a), pid);
 
@@ -140,6 +149,9 @@ describe('--manage-services on boards that have joined', () => {
     await c.succeeds(invitation.join, /Joined as server 2/);
     await b.refuses('recover --yes', 49, /id 2 now belongs to .* leave --local/s);
     await b.succeeds('leave --local');
+    const report = (await runPicket(['doctor', b.file], b.options)).output;
+    assert.match(report, /has left its ensemble/);
+    assert.doesNotMatch(report, /server 1\b|start it/);
     await b.succeeds(invitation.join, /Joined as server 3/);
   });
 });
