@@ -68,6 +68,12 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
       wholeNumber(1, MIN_EPOCH_MAX),
     )
     .option('--new-ensemble', 'go ahead even if zoo.cfg may omit former members', false)
+    .addOption(
+      new Option(
+        '--forget-members',
+        'after all cards were lost: remove the former members from zoo.cfg',
+      ).conflicts(['join', 'manageServices']),
+    )
     .option('--dry-run', 'only verify the backup and show what it contains', false)
     .option('--yes', 'do not ask for confirmation', false)
     .addHelpText('after', '\nExample:\n  picket restore /mnt/backup/tree.backup --manage-services')

@@ -16,9 +16,11 @@ import {
 } from '../../apache/backup-file.ts';
 import { NotApacheDataError } from '../../apache/errors.ts';
 import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
-import { loadConfigFile, readConfigText } from '../../config/load-config.ts';
+import { loadConfigFile, readConfig, readConfigText } from '../../config/load-config.ts';
+import { isMembershipKey } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { readTextIfExists } from '../../config/text-file.ts';
+import { playbookCommand } from '../../config/remedies.ts';
+import { decodeText, readFileBytes, readTextIfExists } from '../../config/text-file.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
@@ -33,6 +35,7 @@ import { StorageError } from '../../log/errors.ts';
 import { MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
+import { isWritable, setLines, writeEdit } from '../../management/board/config-editor.ts';
 import {
   describeHold,
   lockHoldMs,
@@ -49,7 +52,8 @@ import { warn } from '../../management/command/report.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
 import { isFile } from '../../offline/config-directories.ts';
 import { readFormerData } from '../../offline/former-data.ts';
-import { predictStart, predictStartAfter } from '../../offline/start-prediction.ts';
+import { predictStart, predictStartAfter, readLocalState } from '../../offline/start-prediction.ts';
+import { otherVoters } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
 import { locateKnownMembers } from '../recover/survey.ts';
@@ -65,6 +69,7 @@ export interface RestoreOptions extends ManagedOptions {
   readonly sid?: number;
   readonly manageServices?: boolean;
   readonly join?: string;
+  readonly forgetMembers?: boolean;
   readonly newEnsemble: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -90,9 +95,10 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
     }
     const { backup, members } = await verifyAndShow(source, progress);
     if (options.dryRun) return ExitCode.ok;
-    const config = loadOwnConfig(options);
+    const edit = options.forgetMembers ? planWithoutMembers(options.config) : undefined;
+    const config = loadOwnConfig(options, edit?.bytes);
     if (await wouldServeAlone(config, options))
-      await refuseMemberAddress(config, members, backup.ensembleId);
+      await refuseMemberAddress(config, [...members, ...(edit?.former ?? [])], backup.ensembleId);
     const load = () => loadTree(source, config, progress);
     const { manageServices } = options;
     if (manageServices) checkDirectories(config);
@@ -123,6 +129,10 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
     const state = planRestoredState(config, backup, former, options.minEpoch);
     const next = describeNextSteps(config, tree);
     endSessions(tree);
+    if (edit !== undefined) {
+      writeEdit(edit);
+      print(`removed   the former members from ${edit.file}`);
+    }
     await replaceData(config, tree, state, print);
     print(`restored  ${config.dataDir}, for server ${config.sid}; read back and compared`);
     if (backup.sessions > 0)
@@ -130,9 +140,29 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
     print(`epoch     ${state.acceptedEpoch + 1} or higher for new writes`);
     if (former.epoch < backup.epoch && options.minEpoch === undefined) print(NO_FORMER_DATA);
     if (manageServices) await startOwnServer(config);
-    else print(['', ...next, ...describeReconfiguration(tree)].join('\n'));
+    else print(['', ...next, ...(edit ? [] : describeReconfiguration(tree))].join('\n'));
     return ExitCode.ok;
   });
+}
+
+/** The lines are deleted, not commented out, so that joining boards get the same ids again. */
+function planWithoutMembers(file: string) {
+  const denial = explainDenial(file, false);
+  if (denial !== undefined) throw new CommandError(denial);
+  const { config, settings } = readConfig(readConfigText(file), { file });
+  const refuse = (problem: string) => new CommandError(`--forget-members: ${problem}`);
+  if (config.installation === 'ansible')
+    throw refuse(`the playbooks manage this board; use ${playbookCommand('restore')}`);
+  if (config.dynamicConfigFile !== undefined)
+    throw refuse(`first remove dynamicConfigFile from ${file}`);
+  if (!isWritable({ file })) throw refuse(`cannot change ${file}; run this command with sudo`);
+  // The other members may only be switched off, and would then serve beside this one.
+  if (otherVoters(config, readLocalState(config)).length > 0)
+    throw refuse("this board still has its ensemble's data; use --manage-services instead");
+  const memberKeys = Array.from(settings.entries(), ([key]) => key).filter(isMembershipKey);
+  const keys = [...memberKeys, 'picket.voters', 'standaloneEnabled'];
+  const bytes = setLines(readFileBytes(file), Object.fromEntries(keys.map((key) => [key, null])));
+  return { file, bytes, former: config.servers };
 }
 
 /** With --manage-services, a member that has lost its data takes the backup's members. */
@@ -195,8 +225,8 @@ function refuseJoinedBoard({ file, servers }: PeerConfig): void {
   throw invocationError(
     "after picket join, the boards' server lines can differ, so a restore could split the ensemble",
     'Nothing was changed. Add --manage-services, which keeps the members. Or give all boards the ' +
-      'same lines, and pass --new-ensemble. If no board has its data any more, ' +
-      'see docs/operate/backup.md, "When all cards are lost"',
+      'same lines, and pass --new-ensemble. If no board has its data any more, add ' +
+      '--forget-members: see docs/operate/backup.md, "When all cards are lost"',
   );
 }
 
@@ -288,12 +318,12 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
   throw invocationError(`${directory} has no intact backup named picket-*.backup`, NAME_A_BACKUP);
 }
 
-/** On a new disk, --sid stands in for the missing `myid`. */
-function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
+/** On a new disk, --sid stands in for the missing `myid`. `planned` stands in for zoo.cfg. */
+function loadOwnConfig({ config: file, sid }: RestoreOptions, planned?: Buffer): PeerConfig {
   const denial = explainDenial(file, false);
   if (denial !== undefined) throw new CommandError(denial);
   const readText = (name: string): string | undefined => {
-    const text = readTextIfExists(name);
+    const text = planned && name === file ? decodeText(planned).text : readTextIfExists(name);
     if (text !== undefined || sid === undefined || path.basename(name) !== MY_ID_FILE_NAME)
       return text;
     warn(`${name} is missing; assuming that it contains ${sid}, as given with --sid`);

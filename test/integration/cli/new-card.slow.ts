@@ -1,5 +1,6 @@
 /** A member's new card must not come to serve alone at the member's address. */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import { after, before, beforeEach, describe, it } from 'node:test';
 import { shellQuote } from '../../../node/formats/shell-quote.ts';
 import { isInstalled } from '../../../node/lab/boards/commands.ts';
@@ -9,6 +10,7 @@ import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitStatus, form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const SETTINGS = ['tickTime=200', 'initLimit=50', 'syncLimit=25', 'maxSessionTimeout=4000'];
 const REFUSAL = /would serve alone.* join --replace HOST/s;
@@ -42,6 +44,7 @@ describe('the new card of a member', () => {
   it('takes no backup, although a server on another port does', async () => {
     await card.refuses(`restore ${backup} --yes --manage-services`, ExitCode.rejected, REFUSAL);
     await card.refuses(`restore ${backup} --yes`, ExitCode.rejected, REFUSAL);
+    await card.refuses(`restore ${backup} --yes --forget-members`, ExitCode.rejected, REFUSAL);
     await (await SetupBoard.create()).succeeds(`restore ${backup} --yes`);
   });
 
@@ -81,4 +84,23 @@ describe('the new card of a member', () => {
     await new Program('sh', ['-c', line], card.options).awaitSuccess();
     await card.assertHas('/kept');
   });
+});
+
+it('rebuilds an ensemble from a backup and the saved files after all cards are lost', async (t) => {
+  t.after(killAll);
+  const [a, b] = await threeBoards(...SETTINGS, 'maxClientCnxns=77');
+  await (await form(a, b)).program.stop('SIGINT');
+  const backup = `${tempDir()}/tree.backup`;
+  await a.succeeds(`backup ${backup} --allow-same-disk`);
+  const restore = `restore ${backup} --yes --forget-members`;
+  await Promise.all([a, b].map((it) => it.server?.stop()));
+  await a.refuses(restore, ExitCode.invalidInvocation, /still has its ensemble's data/);
+
+  fs.rmSync(a.path('data'), { recursive: true });
+  b.flash(...SETTINGS);
+  await a.refuses(`restore ${backup} --yes --sid 1`, 2, /add --forget-members/);
+  await a.succeeds(restore, /removed +the former members/);
+  await b.succeeds((await a.invite('init')).join, /Joined as server 2/);
+  await b.assertHas('/kept');
+  assert.match(b.read(), /^maxClientCnxns=77$/m);
 });

@@ -140,10 +140,11 @@ describe('boards with the choices of init', () => {
     await install(packageVersion());
     await first.sh(`${mount}; echo ${stick} | base64 -d | tar -C /mnt/backup -xz`);
     const [unpack = '', restore = ''] = commandsOf('when-all-cards-are-lost');
-    await first.shAsUser(unpack.replace(/&&.*/s, ''));
-    await assert.rejects(first.shAsUser(restore), /When all cards are lost/);
+    await first.shAsUser(unpack);
+    const withMembers = restore.replace(' --forget-members', '');
+    await assert.rejects(first.shAsUser(withMembers), /--forget-members.*When all cards are lost/);
     await withInvitation(second, 'sudo picket init', async () => {
-      await assert.rejects(first.shAsUser(`${unpack}\n${restore}`), /leave --local there/);
+      await assert.rejects(first.shAsUser(restore), /leave --local there/);
     });
     await second.shAsUser('sudo picket leave --local');
     await first.shAsUser(restore);
