@@ -27,7 +27,7 @@ import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {
   if (lockOwner(config.dataDir) !== undefined) {
-    const remedy = 'Add --manage-services, or stop the server and run this command again';
+    const remedy = 'Stop the server and run this command again, or add --manage-services';
     throw new CommandError(`a server is using ${config.dataDir}`, ExitCode.dataDirInUse, remedy);
   }
   expectStopped(config);

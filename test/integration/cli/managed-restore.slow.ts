@@ -128,7 +128,7 @@ describe('--manage-services on boards that have joined', () => {
     ]);
     for (const exit of [removal, read]) assertExit(exit, 42, /^[^(]*there is no quorum.* status/);
     await a.refuses('recover', 22, /next to be recovered.* recover --manage-services \S+zoo.cfg$/m);
-    await a.refuses(`restore ${a.path('own.backup')} --yes`, 22, /Add --manage-services/);
+    await a.refuses(`restore ${a.path('own.backup')} --yes`, 22, /add --manage-services/);
     await a.refuses('recover --manage-services', 49, /will be LOST.*not confirmed/s);
     assert.equal(pidOf(a), pid);
 
