@@ -1,4 +1,5 @@
 /** A member's new card must not come to serve alone at the member's address. */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, beforeEach, describe, it } from 'node:test';
@@ -7,7 +8,7 @@ import { isInstalled } from '../../../node/lab/boards/commands.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
-import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
+import { MAIN, pathWithPicket, runPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitStatus, form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -78,10 +79,15 @@ describe('the new card of a member', () => {
     const refusal = await card.run(`${join} --replace`);
     assertExit(refusal, ExitCode.conflict, /has data already/);
     const [, leave = ''] = /aside: (.*)$/m.exec(refusal.output) ?? assert.fail(refusal.output);
-    await new Program('sh', ['-c', leave], card.options).awaitSuccess();
+    const { PATH: searchPath } = card.options.env ?? {};
+    const shell = {
+      ...card.options,
+      env: { ...card.options.env, PATH: pathWithPicket(searchPath) },
+    };
+    await new Program('sh', ['-c', leave], shell).awaitSuccess();
     const [, printed = ''] = /and here: (.*)$/m.exec(warning) ?? assert.fail(warning);
     const line = printed.replace('HOST/SECRET', `${join.split(' ')[1]} --address ${card.address}`);
-    await new Program('sh', ['-c', line], card.options).awaitSuccess();
+    await new Program('sh', ['-c', line], shell).awaitSuccess();
     await card.assertHas('/kept');
   });
 });
