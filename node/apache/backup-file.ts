@@ -11,7 +11,7 @@ import { formatDigest } from '../core/tree/digest/running-digest.ts';
 import { ownerKind } from '../core/tree/owner.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
 import { epochOf, type Zxid } from '../core/zxid.ts';
-import { picket } from '../formats/picket-command.ts';
+import { picket } from '../formats/command-text.ts';
 import type { SnapshotParts } from '../jute/snapshot-body.ts';
 import { VERSION_DIRECTORY } from '../log/layout.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';

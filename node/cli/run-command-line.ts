@@ -2,7 +2,7 @@
 
 import process from 'node:process';
 import { CommanderError } from 'commander';
-import { setInvocation } from '../formats/picket-command.ts';
+import { setInvocation } from '../formats/command-text.ts';
 import { picketInvocation } from '../management/command/invocation.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { createProgram } from './command-line.ts';

@@ -10,7 +10,7 @@ import {
   type Membership,
 } from '../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../core/zab/membership/server-line.ts';
-import { picket } from '../formats/picket-command.ts';
+import { picket } from '../formats/command-text.ts';
 import type { PeerConfig } from './peer-config.ts';
 import { boardCommand, playbookCommand } from './remedies.ts';
 

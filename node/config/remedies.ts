@@ -1,7 +1,7 @@
 /** The remedies and commands that depend on the kind of installation. */
 import path from 'node:path';
 import { Remedy, type Step } from '../core/boards/remedy.ts';
-import { type CommandWords, picket } from '../formats/picket-command.ts';
+import { type CommandWords, picket } from '../formats/command-text.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { CONFIG_DEFAULT } from './default-config.ts';
 
@@ -134,7 +134,7 @@ export function upgradeRemedy(site: Site): Remedy {
 function newCardRemedy(site: Site): Remedy {
   return {
     init: joinRemedy(site, true).after('install Picket on a new one, do not start it, and '),
-    ansible: run(playbookCommand('site'), 'insert a new one, and run'),
+    ansible: run(playbookCommand('site'), 'insert a new one, and run on the control node'),
     manual: new Remedy('see docs/operate/recovery.md, "Replacing a disk"'),
   }[site.installation];
 }

@@ -28,6 +28,9 @@ export function checkUnits(settings: Settings): void {
     const isOutside = value > max || (value > 0 && value < min);
     if (!isOutside || settings.isInvalid(key)) continue;
     const bound = value > max ? `at most ${max}` : `at least ${min}`;
-    settings.warn(key, `the value means ${value} ${unit}; use ${bound}`, { code: 'wrong-unit' });
+    const hint = unit === 'milliseconds' ? ` (for ${value} seconds, write ${1000 * value})` : '';
+    settings.warn(key, `the value means ${value} ${unit}${hint}; use ${bound}`, {
+      code: 'wrong-unit',
+    });
   }
 }

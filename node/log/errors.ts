@@ -1,7 +1,7 @@
 /** Storage errors. Each names the file, what was expected and the remedy. */
 
 import { errorCode } from '../core/system-error.ts';
-import { picket } from '../formats/picket-command.ts';
+import { picket } from '../formats/command-text.ts';
 import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
 import { detectFileSystem } from './file-system.ts';
 

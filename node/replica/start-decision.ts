@@ -11,7 +11,7 @@ import type { StoredMembership } from '../core/zab/journal-record.ts';
 import { haveSameMembers } from '../core/zab/membership/configuration.ts';
 import { storedInForce } from '../core/zab/membership/configurations.ts';
 import { parseVoterList, type VoterList, voterListFromConfig } from '../core/zab/voter-list.ts';
-import { picket } from '../formats/picket-command.ts';
+import { picket } from '../formats/command-text.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { BOOTSTRAP_MARKER } from '../log/layout.ts';
 import type { SuccessorEnsemble } from './superseded-file.ts';

@@ -9,7 +9,7 @@ import { formatServers } from '../core/boards/domains.ts';
 import { type Remedy, renderRemedy } from '../core/boards/remedy.ts';
 import type { ForeignServer } from '../core/zab/election/affiliations.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
-import { picket } from '../formats/picket-command.ts';
+import { picket } from '../formats/command-text.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 
 export function lostWritesAdvice(config: PeerConfig, afterZxid: string): string {

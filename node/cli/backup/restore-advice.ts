@@ -7,7 +7,7 @@ import { boardCommand } from '../../config/remedies.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
-import type { CommandWords } from '../../formats/picket-command.ts';
+import type { CommandWords } from '../../formats/command-text.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { hasData } from '../recover/decision.ts';
 import type { KnownMembers, Responses, Survivor } from '../recover/survey.ts';

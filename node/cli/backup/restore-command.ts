@@ -28,7 +28,7 @@ import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { isEnsembleIdText } from '../../core/zab/identity.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { makeDirectory } from '../../log/data-dir.ts';
 import { StorageError } from '../../log/errors.ts';

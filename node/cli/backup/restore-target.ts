@@ -6,7 +6,7 @@ import type { DataTree } from '../../core/tree/data-tree.ts';
 import { verifierOf } from '../../core/zab/membership/configuration.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 import { explainUnchecked, probeNamedPort } from '../../ensemble/probe-port.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   ImportUnfinishedError,

@@ -15,7 +15,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { notify, runCommand } from '../../management/command/report.ts';
 import { clearBoardFaults, type Fault } from '../../runtime/board/fault-store.ts';

@@ -5,7 +5,7 @@ import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { Findings, Settings } from '../../config/settings.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { adoptSharedKeys } from '../setup/shared-keys.ts';
 

@@ -11,8 +11,8 @@ import { keyOf } from '../../config/settings.ts';
 import { decodeText } from '../../config/text-file.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
+import { picket } from '../../formats/command-text.ts';
 import { statOf } from '../../formats/optional-files.ts';
-import { picket } from '../../formats/picket-command.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
 import { setLines, writeEdit } from '../../management/board/config-editor.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
@@ -78,6 +78,8 @@ export async function changeSettings(
 ): Promise<void> {
   const edit = (): Buffer => setLines(fs.readFileSync(board.file), values);
   const planned = edit();
+  if (board.config.isFromUp)
+    warn('picket up overwrites this file at its next start, and does not restart a stopped server');
   forgetUndoIfServed(board);
   // The refusal of another command says nothing about the interrupted change.
   const isRepeat = readUndo(board) !== undefined && planned.equals(fs.readFileSync(board.file));

@@ -14,7 +14,7 @@ import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { setInvocation } from '../../formats/picket-command.ts';
+import { setInvocation } from '../../formats/command-text.ts';
 import { absoluteInvocation } from '../../management/command/invocation.ts';
 import { MAIN_FILE } from '../../management/package-files.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';

@@ -6,7 +6,7 @@ import { formatMissingKeys } from '../../config/jvm/flag-warnings.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Cancel } from '../../core/clock.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { setInvocation } from '../../formats/picket-command.ts';
+import { setInvocation } from '../../formats/command-text.ts';
 import { directoryBytes } from '../../log/file-system.ts';
 import { largeRecordBytes } from '../../log/journal/journal.ts';
 import { type DataDirs, snapshotDirectoryOf } from '../../log/layout.ts';

@@ -69,7 +69,8 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
   } else if (external.seconds === 0) {
     const text =
       "no known backup is off the boards' own cards, so what destroys them loses all data";
-    yield finding('note', 'backup', text, ELSEWHERE_REMEDY);
+    const isManaged = config.installation === 'ansible';
+    yield finding('note', 'backup', text, isManaged ? describeTurningOn(config) : ELSEWHERE_REMEDY);
   } else if (externalAge !== undefined) {
     // The default backups of the other boards must not hide that these have stopped.
     const { sid } = external;

@@ -7,10 +7,11 @@ import { offlineRemedy } from '../../config/remedies.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';
+import { Remedy } from '../../core/boards/remedy.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
 import { isStandalone } from '../../ensemble/reported-members.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import {
   boardOf,
@@ -206,7 +207,7 @@ function* peerPortFindings(member: Member, survey: Survey, local: LocalServer): 
     yield finding('error', 'peer-absent', text, RUN_DOCTOR_THERE);
   } else if (!isAlive && isSilent(member)) {
     const text = `${server} is unreachable: none of its ports answers${lastReport}`;
-    const remedy = offline.after('check its address and the firewalls, ');
+    const remedy = new Remedy('check its address and the firewalls', offline);
     yield finding('error', 'peer-unreachable', text, remedy);
   } else if (!isAlive && isRefused && closed.length > 1) {
     const text = `${server} is not running: its board is up, but its ports are closed${lastReport}`;

@@ -7,8 +7,8 @@ import { boardCommand, settingRemedy, upgradeRemedy } from '../../config/remedie
 import { type Findings, finding } from '../../core/boards/finding.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { softwareOf } from '../../ensemble/query-server.ts';
+import { picket } from '../../formats/command-text.ts';
 import { attempt, readOrEmpty } from '../../formats/optional-files.ts';
-import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
 import { wasNeverSetUp } from '../../management/board/new-card.ts';

@@ -14,7 +14,7 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { MembershipProblem, parseMembership } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { notify } from '../../management/command/report.ts';

@@ -15,7 +15,7 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { explainUnchecked } from '../../ensemble/probe-port.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { VotersFileError } from '../../log/errors.ts';
 import { VOTERS_FILE_NAME } from '../../log/layout.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../../firmware-host/host/power/protocol.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { POWER_SOCKET } from '../../log/layout.ts';
 import { PermissionDeniedError } from '../../management/connection/own-config.ts';

@@ -19,7 +19,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { resolveBoardName } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { formatNotice } from '../../management/command/report.ts';
 import { loadLocalConfig, PermissionDeniedError } from '../../management/connection/own-config.ts';

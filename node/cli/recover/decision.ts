@@ -25,7 +25,7 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid } from '../../core/zxid.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { isSameAddress } from '../../management/board/addresses.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
 import type { KnownMembers, Responses, Survivor } from './survey.ts';

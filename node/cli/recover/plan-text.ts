@@ -5,7 +5,7 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { findServer, type Membership } from '../../core/zab/membership/configuration.ts';
 import { parseVoterList } from '../../core/zab/voter-list.ts';
 import { formatZxid } from '../../core/zxid.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import type { FileEdit } from '../../management/board/config-editor.ts';
 import { formatTable } from '../common/table-lines.ts';
 import { describeEdit } from './config-edit.ts';

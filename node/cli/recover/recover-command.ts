@@ -19,7 +19,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { ENSEMBLE_ID_DIGITS } from '../../core/zab/identity.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { explainUnchecked } from '../../ensemble/probe-port.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import { DataDirLockedError, StorageError } from '../../log/errors.ts';
 import { checkJournalHeads } from '../../log/journal/journal-reader.ts';

@@ -2,7 +2,7 @@
 
 import process from 'node:process';
 import { boardCommand } from '../../config/remedies.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
 import { describeReplacement, wasNeverSetUp } from '../../management/board/new-card.ts';
 import { describeUnfinished } from '../../management/board/undo-file.ts';

@@ -6,7 +6,7 @@ import { boardCommand } from '../../config/remedies.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import {
   chooseAddress,
   isSameAddress,

@@ -13,7 +13,7 @@ import {
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import {
   chooseAddress,

@@ -16,7 +16,7 @@ import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { reportedDomains } from '../../ensemble/reported-members.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { findForeignAddress, isSameAddress } from '../../management/board/addresses.ts';
 import { type LocalBoard, SUPER_DIGEST } from '../../management/board/local-board.ts';

@@ -10,7 +10,7 @@ import { Remedy } from '../../core/boards/remedy.ts';
 import { formatVoterStatus } from '../../core/boards/self-care-format.ts';
 import { bridgeNotes } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';

@@ -4,7 +4,7 @@ import process from 'node:process';
 import { loadConfigFile, readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { printableLines } from '../../core/printable.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { findLocalServer } from '../../management/board/local-server.ts';
 import { runTool } from '../../management/command/tool-errors.ts';

@@ -1,7 +1,7 @@
 /** The keys that protect the election and quorum ports. */
 
 import { CLUSTER_TLS_STAGES, type ClusterTlsStage } from '../../core/boards/cluster-tls.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import type { JaasFile } from '../jaas.ts';
 import type { PeerConfig, QuorumSecurity } from '../peer-config.ts';
 import { CLUSTER_KEY } from '../secret-file.ts';

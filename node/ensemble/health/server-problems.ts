@@ -10,7 +10,7 @@ import { Remedy } from '../../core/boards/remedy.ts';
 import { formatRestartRisk } from '../../core/boards/self-care-format.ts';
 import { describeRetained } from '../../core/bridge-report.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { groupByValue, type Reports, siteOf } from './reports.ts';
 
 const TREE_WARNING_SHARE = 0.8;

@@ -9,7 +9,7 @@ import { boardCommand, playbookCommand } from '../../config/remedies.ts';
 import { clientAddressOf, isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { systemResolver } from '../../net/names.ts';
 import { listDataFiles } from '../../offline/set-aside.ts';

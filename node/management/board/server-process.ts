@@ -3,8 +3,8 @@
 import { spawn } from 'node:child_process';
 import os from 'node:os';
 import process from 'node:process';
+import { picket } from '../../formats/command-text.ts';
 import { attempt } from '../../formats/optional-files.ts';
-import { picket } from '../../formats/picket-command.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';

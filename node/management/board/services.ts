@@ -1,7 +1,7 @@
 /** Starts and stops this board's server, through systemd if its unit runs this zoo.cfg. */
 
 import process from 'node:process';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';

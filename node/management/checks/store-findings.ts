@@ -13,7 +13,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Settings } from '../../config/settings.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { accessErrorCode } from '../../log/denied-access.ts';
 import { isLoopback } from '../../net/names.ts';
 import { loadCredentials, type TlsMaterial } from '../../tls/credentials.ts';

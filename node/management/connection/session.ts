@@ -4,7 +4,7 @@ import { formatHostPort, parseConnectString } from '../../client/connect-string.
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { parseSrvr } from '../../client/srvr-response.ts';
 import type { Dial } from '../../client/transport.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { checkPath } from '../../library/arguments.ts';
 import { LibraryClient } from '../../library/client.ts';
 import { Connection } from '../../library/connection.ts';

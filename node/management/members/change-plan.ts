@@ -19,7 +19,7 @@ import {
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { isLoopback } from '../../net/names.ts';
 import { CommandError } from '../command/command-error.ts';
 

@@ -12,7 +12,7 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { MemberQueries } from '../../ensemble/member-queries.ts';
-import { picket } from '../../formats/picket-command.ts';
+import { picket } from '../../formats/command-text.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';

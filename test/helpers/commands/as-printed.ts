@@ -3,7 +3,7 @@
  * commands that `picket up` prints are pasted verbatim.
  */
 import assert from 'node:assert/strict';
-import { Program } from '../system/processes.ts';
+import { Program, until } from '../system/processes.ts';
 import { freeBasePort } from './up.ts';
 
 const WAIT_MS = 60_000;
@@ -49,7 +49,19 @@ export async function runPrintedCommands(
 
   await runInShell(cwd, textAfterLabel(up, 'Kill the leader')).awaitSuccess();
   await up.waitFor(/server \d is now the leader/, WAIT_MS);
-  const restarted = runInShell(cwd, textAfterLabel(up, 'restart it in another terminal:'), folders);
+  const restart = textAfterLabel(up, 'restart it in another terminal:');
+  // Any survivor's `status` advises a command that works in this shell.
+  const servers = textAfterLabel(up, 'Clients connect to');
+  const advice = await until('the advice', WAIT_MS, async () => {
+    const { stdout } = await runInShell(
+      cwd,
+      `${command} status --server ${servers}`,
+      folders,
+    ).awaitExit(WAIT_MS);
+    return /start it:\n +(.*)/.exec(stdout)?.[1];
+  });
+  for (const it of [restart, advice]) assert.ok(it.startsWith(`${command} server `), it);
+  const restarted = runInShell(cwd, advice, folders);
   await up.waitFor(/server \d is back/, WAIT_MS);
 
   const second = runInShell(cwd, line, folders);

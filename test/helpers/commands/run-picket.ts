@@ -1,6 +1,5 @@
 /** Runs the `picket` command as a subprocess. */
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
 import path from 'node:path';
 import { type ProcessOptions, Program, SOURCE_MAPS } from '../system/processes.ts';
 
@@ -13,23 +12,9 @@ export interface RunOptions extends ProcessOptions {
   readonly input?: string;
 }
 
-/** A PATH on which `picket` is this checkout, as after an installation. */
-export function pathWithPicket(searchPath = `${Reflect.get(process.env, 'PATH')}`): string {
-  const folder = path.join(import.meta.dirname, 'bin');
-  try {
-    fs.mkdirSync(folder, { recursive: true });
-    fs.symlinkSync('../../../../../deploy/bin/picket.js', path.join(folder, 'picket'));
-  } catch (error) {
-    if (!fs.existsSync(path.join(folder, 'picket'))) throw error;
-  }
-  return `${folder}${path.delimiter}${searchPath}`;
-}
-
 export function startPicket(args: readonly string[], options: RunOptions = {}): Program {
   const [command = '', ...rest] = options.program ?? [process.execPath, ...SOURCE_MAPS, MAIN];
-  const { PATH: searchPath } = options.env ?? {};
-  const env = { ...options.env, PATH: pathWithPicket(searchPath) };
-  const program = new Program(command, [...rest, ...args], { ...options, env });
+  const program = new Program(command, [...rest, ...args], options);
   if (options.input !== undefined) {
     program.write(options.input);
     program.closeInput();

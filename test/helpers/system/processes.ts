@@ -2,8 +2,10 @@
  * Child processes for tests. Their output is captured, tests wait for a line or an exit with a
  * timeout instead of sleeping, and children still running at exit are killed by pid.
  */
+
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import path from 'node:path';
+import { pathWithPicket } from './picket-on-path.ts';
 
 const POLL_MS = 50;
 
@@ -70,10 +72,13 @@ export class Program {
 
   constructor(command: string, args: readonly string[], options: ProcessOptions = {}) {
     this.name = [path.basename(command), ...args].join(' ').slice(0, 200);
+    const env = { ...process.env, ...options.env };
+    const { PATH: searchPath } = env;
+    const isPicket = args.some((it) => it.endsWith('dist/node/cli/main.js'));
     this.child = spawn(command, args, {
       stdio: 'pipe',
       detached: true,
-      env: { ...process.env, ...options.env },
+      env: isPicket ? { ...env, PATH: pathWithPicket(searchPath) } : env,
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     });
     killOnExit(this.child);

@@ -17,7 +17,7 @@ import { tempDir } from '../../helpers/system/temp-dir.ts';
 const TREE_BYTES = defaultTreeBytes(availableMemory());
 /** A scenario may set these, and --force overrides their refusal. */
 const NUMBERS = new Map([
-  ['tickTime=2', /tickTime: the value means 2 milliseconds; use at least 20/],
+  ['tickTime=2', /tickTime: the value means 2 milliseconds \(for 2 seconds, write 2000\)/],
   ['syncLimit=10000', /syncLimit: the value means 10000 ticks; use at most 999/],
   [`picket.tree.bytesMax=${TREE_BYTES + 1}`, RegExp(`bytesMax: exceeds the ${TREE_BYTES} bytes`)],
 ]);

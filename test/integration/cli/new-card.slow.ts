@@ -8,8 +8,9 @@ import { isInstalled } from '../../../node/lab/boards/commands.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
-import { MAIN, pathWithPicket, runPicket } from '../../helpers/commands/run-picket.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitStatus, form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { pathWithPicket } from '../../helpers/system/picket-on-path.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

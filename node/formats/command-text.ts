@@ -8,14 +8,22 @@ type Subcommand =
 /** A subcommand with its arguments. */
 export type CommandWords = Subcommand | `${Subcommand} ${string}`;
 
-let invocation = { program: 'picket', isSudo: false };
+interface Invocation {
+  readonly program: string;
+  readonly isSudo: boolean;
+}
+
+/** Each subcommand's bundle has its own copy of this module, so they share a global. */
+const INVOCATION = Symbol.for('picket.invocation');
+const DEFAULT_INVOCATION: Invocation = { program: 'picket', isSudo: false };
 
 /** Call once, at startup: how the user runs Picket here, such as `npx picket`. */
 export function setInvocation(program: string, isSudo = false): void {
-  invocation = { program, isSudo };
+  Reflect.set(globalThis, INVOCATION, { program, isSudo });
 }
 
 /** By default with `sudo` if the running command has it. */
-export function picket(words: CommandWords, isSudo = invocation.isSudo): string {
-  return `${isSudo ? 'sudo ' : ''}${invocation.program} ${words}`;
+export function picket(words: CommandWords, needsSudo?: boolean): string {
+  const { program, isSudo }: Invocation = Reflect.get(globalThis, INVOCATION) ?? DEFAULT_INVOCATION;
+  return `${(needsSudo ?? isSudo) ? 'sudo ' : ''}${program} ${words}`;
 }
