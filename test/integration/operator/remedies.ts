@@ -37,7 +37,7 @@ export async function bringIntoService(
         waiting.delete(board);
         continue;
       }
-      const message = board.refusal ?? view?.waitsFor;
+      const message = board.refusal ?? (view?.waitsFor && asInstalled(view.waitsFor));
       waiting.set(board, message ?? 'it gives no reason');
       const waitedMs = performance.now() - (advisedMs.get(board) ?? startMs);
       if (message === undefined || (board.isRunning && waitedMs < ADVICE_AFTER_MS)) continue;
