@@ -3,7 +3,6 @@
  * command returns in Picket or ZooKeeper. A backup has no transaction log. Its file name does not
  * matter, because its zxid is stored at the end of the file.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { znodeDigest } from '../core/tree/digest/digest.ts';

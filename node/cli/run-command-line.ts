@@ -1,5 +1,4 @@
 /** Parses the arguments of `picket`, runs the subcommand and sets the exit code. */
-
 import process from 'node:process';
 import { CommanderError } from 'commander';
 import { setInvocation } from '../formats/command-text.ts';

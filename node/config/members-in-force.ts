@@ -2,7 +2,6 @@
  * Compares the server lines of zoo.cfg with the current members, which are those of the last
  * reconfiguration.
  */
-
 import {
   findServer,
   formatMembership,

@@ -2,7 +2,6 @@
  * Servers that answer at a member's address, but take no part in the ensemble: standalone ones,
  * those of another ensemble, and those that were started from an old image of their card.
  */
-
 import type { BrdsResponse } from '../admin/words/boards.ts';
 import { rejoinRemedy, type Site } from '../config/remedies.ts';
 import type { Advice } from '../core/boards/board-format.ts';

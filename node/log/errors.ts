@@ -24,8 +24,7 @@ export class VotersFileError extends StorageError {
       'VotersFileError',
       `${file} is damaged: it does not contain a valid list of the last known voters`,
       'Copy the file from another board of the ensemble. If there is none, ' +
-        `run ${picket('members')} ` +
-        "--forget with this server's zoo.cfg",
+        `run ${picket('members --forget')} with this server's zoo.cfg`,
     );
   }
 }
@@ -52,8 +51,8 @@ export class JournalDamagedError extends StorageError {
       `the journal is damaged: ${file} at byte ${offset}: expected ${expected}`,
       'This server must not vote with incomplete data. Move the journal and snapshots ' +
         `directories away with ${picket('set-aside')}, and start it again: ` +
-        'it then copies everything ' +
-        'from the leader. For a standalone server, restore a backup instead',
+        'it then copies everything from the leader. For a standalone server, restore a backup ' +
+        'instead',
     );
     this.file = file;
     this.offset = offset;

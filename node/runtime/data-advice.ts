@@ -123,5 +123,5 @@ export function explainNewcomer(
 
 /** For the only member of an ensemble, which cannot tell whether it is such a newcomer. */
 export const NEWCOMER_REMEDY =
-  'if this board was a member of another ensemble, run picket leave --local, and return with ' +
-  'picket join --replace';
+  `if this board was a member of another ensemble, run ${picket('leave --local')}, and return ` +
+  `with ${picket('join --replace')}`;

@@ -2,7 +2,6 @@
  * The role-specific part of client service: a leader turns requests into transactions, and a
  * learner forwards them to the leader. Each service lasts as long as its role.
  */
-
 import type { Pauses } from '../core/clock.ts';
 import { summarizeRecord } from '../core/elections/election-text.ts';
 import { assertNever } from '../core/invariant.ts';

@@ -2,7 +2,6 @@
  * Gives the web UI the verdict of `picket status`, from the same queries, and the servers' election
  * records. The others are queried only while somebody looks, so that an idle board pays nothing.
  */
-
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ServerView } from '../admin/view/view-types.ts';
 import { type BrdsResponse, brdsResponse } from '../admin/words/boards.ts';

@@ -2,7 +2,6 @@
  * Creates the parts of one server and connects them; `serve.ts` starts and stops them. The runtime
  * and the parts that it calls refer to each other, so no constructor may invoke their callbacks.
  */
-
 import { BoardSensors } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';

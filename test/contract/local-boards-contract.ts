@@ -1,5 +1,4 @@
 /** Additional contract tests for the two kinds of local boards. */
-
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -5,7 +5,6 @@
  * fields. If the message contains the znode path from the `path` field, that path is redacted.
  * Faults and elections, but not warnings, survive a restart: see server/fault-history.ts.
  */
-
 import type { ServerSpec } from '../../config/peer-config.ts';
 import type { Timers } from '../../core/clock.ts';
 import type { Outcome } from '../../core/elections/election-record.ts';

@@ -2,7 +2,6 @@
  * `picket restore BACKUP`: verifies and shows a backup, then makes it the data of this board's
  * stopped server. The previous data is kept, as with `picket set-aside`.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

@@ -51,8 +51,7 @@ export function checkDirectories(config: PeerConfig): void {
     const problem = `${linked} is a link or a mount point, which a restore cannot replace`;
     const remedy =
       `Run ${picket('set-aside')}, then remove the link or unmount the disk. ` +
-      'To keep using that disk, ' +
-      'point dataDir or dataLogDir at it';
+      'To keep using that disk, point dataDir or dataLogDir at it';
     throw new CommandError(problem, ExitCode.dataDir, remedy);
   }
 }

@@ -1,5 +1,4 @@
 /** `picket config set` and `unset`: change this board's zoo.cfg, and restart safely if needed. */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

@@ -1,5 +1,4 @@
 /** Checks that the ensemble has backups, and their age and place. */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';

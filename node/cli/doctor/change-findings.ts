@@ -1,5 +1,4 @@
 /** Finds files that have changed since the server read them. */
-
 import path from 'node:path';
 import { boardCommand } from '../../config/remedies.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';

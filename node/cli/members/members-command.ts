@@ -4,7 +4,6 @@
  * servers store them. After a dynamic reconfiguration, the command shows or clears the member list
  * in the journal instead.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

@@ -1,5 +1,4 @@
 /** Sends a command to the local host agent and relays its progress until it completes. */
-
 import net from 'node:net';
 import path from 'node:path';
 import {

@@ -120,8 +120,8 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     return { kind: 'done', members: own.recovery.members };
   const voters = peers.filter((it) => it.hasVote).map(({ sid }) => sid);
   if (lists.every((list) => isQuorum(list, voters))) {
-    const remedy =
-      `Start ${formatServers(voters)}, ` + `and see ${picket('status')} if no leader is elected`;
+    const status = picket('status');
+    const remedy = `Start ${formatServers(voters)}, and see ${status} if no leader is elected`;
     return refuse(
       'the servers with data are enough for a quorum',
       `${NOTHING_TO_RECOVER}. ${remedy}`,
@@ -342,8 +342,8 @@ export function planJoin(
   if (!isOwnLine && !isSurvivor && isReconfiguration(configuration.configVersion)) {
     const remedy =
       `To add this board under a new id, run ${picket('leave --local')}, ` +
-      `and then ${picket('join')}. If that ` +
-      `is this board's address, put it into the line server.${own.sid} of zoo.cfg`;
+      `and then ${picket('join')}. If that is this board's address, ` +
+      `put it into the line server.${own.sid} of zoo.cfg`;
     const address = `${listed.host}:${listed.quorumPort}:${listed.electionPort}`;
     return refuse(`the id ${own.sid} now belongs to the server at ${address}`, remedy);
   }

@@ -1,5 +1,4 @@
 /** `picket restart`: restarts this board's services when that is safe. */
-
 import process from 'node:process';
 import { boardCommand } from '../../config/remedies.ts';
 import { picket } from '../../formats/command-text.ts';

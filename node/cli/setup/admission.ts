@@ -1,5 +1,4 @@
 /** The inviter's checks of the ensemble and of a joining board, and the choice of its id. */
-
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { loadConfigFile, readConfigText } from '../../config/load-config.ts';

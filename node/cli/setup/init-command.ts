@@ -1,5 +1,4 @@
 /** `picket init`: makes this board an ensemble of one, which other boards can join. */
-
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { boardCommand } from '../../config/remedies.ts';

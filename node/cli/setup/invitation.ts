@@ -2,7 +2,6 @@
  * The connection between `picket invite` and `picket join`: JSON messages over TLS 1.3. Its
  * pre-shared key is the invitation's secret, so both sides are authenticated without a clock.
  */
-
 import { hkdfSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';

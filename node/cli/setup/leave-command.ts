@@ -69,9 +69,8 @@ export function runLeave(options: LeaveOptions): Promise<number> {
     const lines =
       options.local || isRemoved
         ? [
-            'If the ensemble still lists this server, ' +
-              `return with ${picket('join --replace')}, or run ` +
-              `${picket('members remove')} on a member.`,
+            `If the ensemble still lists this server, return with ${picket('join --replace')}, ` +
+              `or run ${picket('members remove')} on a member.`,
           ]
         : await removeMember(board, options.force);
     await reset(board);

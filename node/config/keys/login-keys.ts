@@ -3,7 +3,6 @@
  * super users, and which logins are required. A requirement that no client could meet prevents
  * startup.
  */
-
 import type { JaasFile } from '../jaas.ts';
 import { boardCommand, type Site, settingRemedy } from '../remedies.ts';
 import { CLUSTER_KEY } from '../secret-file.ts';

@@ -1,5 +1,4 @@
 /** The keys that protect the election and quorum ports. */
-
 import { CLUSTER_TLS_STAGES, type ClusterTlsStage } from '../../core/boards/cluster-tls.ts';
 import { picket } from '../../formats/command-text.ts';
 import type { JaasFile } from '../jaas.ts';

@@ -1,5 +1,4 @@
 /** Formatters shared by `picket status` and the web UI. */
-
 import type { TimeoutStatus } from '../zab/heartbeats.ts';
 import type { RenderedRemedy } from './remedy.ts';
 

@@ -6,7 +6,6 @@
  * A peer must never read a clock, use randomness, do I/O, or output a promise (an ACK or ACKEPOCH)
  * before its write is durable. After `halt` or `stop`, it ignores all inputs.
  */
-
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import { NO_VOTE_WARNING, reportsTransactions } from './amnesia.ts';

@@ -1,5 +1,4 @@
 /** Problems of single servers: their boards, data, certificates, memory and MQTT bridges. */
-
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import { boardCommand, run, settingRemedy } from '../../config/remedies.ts';
 import { explainVolatileStorage } from '../../core/boards/board-format.ts';

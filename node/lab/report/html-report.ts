@@ -3,7 +3,6 @@
  * prior knowledge: the scenario's introduction (`lesson`) and figures come first, then the summary,
  * the evidence and a glossary.
  */
-
 import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
 import { buildSummaryAnswers, formatPeriod, type SummaryAnswer } from './answers.ts';
 import { renderElections } from './elections-html.ts';

@@ -2,7 +2,6 @@
  * Runs one scenario: starts the boards, executes the steps under client load, repairs all faults
  * and checks the guarantees. The boards are always closed afterward.
  */
-
 import { setMaxListeners } from 'node:events';
 import {
   type Board,

@@ -2,7 +2,6 @@
  * Keeps a member's new card from serving alone. The ensemble's clients still have its address, and
  * would get the same locks from both.
  */
-
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../config/remedies.ts';

@@ -1,5 +1,4 @@
 /** Compares a zoo.cfg with what a running server has read. */
-
 import { isDeepStrictEqual } from 'node:util';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { NOT_SET, SET, sharedSettings } from '../../config/config-text.ts';

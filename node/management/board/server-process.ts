@@ -1,5 +1,4 @@
 /** Replaces the process of this board's server, through systemd if its unit runs this zoo.cfg. */
-
 import { spawn } from 'node:child_process';
 import os from 'node:os';
 import process from 'node:process';

@@ -86,8 +86,8 @@ function checkClientStoresAreSet({ config, settings }: ConfigReadResult): void {
   if (!offersClientTls(config) || (keyStore !== undefined && !lacksTrust)) return;
   const key = config.secureClientPort === 0 ? 'client.portUnification' : 'secureClientPort';
   const missing = `ssl.${keyStore === undefined ? 'keyStore' : 'trustStore'}.location`;
-  const message =
-    `no client can use TLS without ${missing}; ` + `create the files with ${picket('certs')}`;
+  const remedy = `create the files with ${picket('certs')}`;
+  const message = `no client can use TLS without ${missing}; ${remedy}`;
   settings.warn(key, message, { code: 'store-unusable' });
 }
 

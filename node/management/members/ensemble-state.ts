@@ -1,5 +1,4 @@
 /** Connects a setup command to this board's server and its ensemble, and summarizes their state. */
-
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { findSimilarDomains } from '../../config/keys/domain-keys.ts';

@@ -1,5 +1,4 @@
 /** Examines data that recovery has rejected, to decide whether to repair it. It writes nothing. */
-
 import path from 'node:path';
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import { boardCommand } from '../../config/remedies.ts';

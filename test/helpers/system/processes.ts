@@ -2,7 +2,6 @@
  * Child processes for tests. Their output is captured, tests wait for a line or an exit with a
  * timeout instead of sleeping, and children still running at exit are killed by pid.
  */
-
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import path from 'node:path';
 import { pathWithPicket } from './picket-on-path.ts';

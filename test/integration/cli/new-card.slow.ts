@@ -1,5 +1,4 @@
 /** A member's new card must not come to serve alone at the member's address. */
-
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, beforeEach, describe, it } from 'node:test';

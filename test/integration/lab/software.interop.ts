@@ -1,5 +1,4 @@
 /** Tests lab boards that run Apache ZooKeeper or the Picket version given with `--other`. */
-
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';

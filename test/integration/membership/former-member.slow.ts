@@ -24,7 +24,11 @@ test('after leave, a server refuses to start until the board has a new purpose',
     await b.server?.stop();
     await b.succeeds(`leave ${flag}`);
     const exit = await b.startServer().awaitExit(10_000);
-    assertExit(exit, ExitCode.invalidInvocation, /has left .* init to start.* join to join/);
+    assertExit(
+      exit,
+      ExitCode.invalidInvocation,
+      /has left .* new ensemble, run: picket init .* join one, run: picket join /,
+    );
   };
   await b.succeeds('leave --force');
   await leave('');

@@ -109,7 +109,7 @@ test('init refuses bad options and quoted values, and names leftover secrets', a
   fs.writeFileSync(board.path('cluster-key'), 'left by an earlier installation\n');
   await board.succeeds(
     'init --no-invite',
-    /syncLimit: the quotes.*reusing \S+cluster-key .* picket leave --config \S+ --force/s,
+    /syncLimit: the quotes.*reusing \S+cluster-key .* picket leave --force --config \S+/s,
   );
   await board.succeeds('leave --force');
   assert.doesNotMatch(await board.succeeds('init --no-invite'), /reusing/);

@@ -1,5 +1,4 @@
 /** What the manual says about the Spring example, and its variant with Ribbon and Zuul. */
-
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';

@@ -1,5 +1,4 @@
 /** The list of problems and the verdict that `status`, `doctor` and the web UI share. */
-
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrdsResponse } from '../../../node/admin/words/boards.ts';

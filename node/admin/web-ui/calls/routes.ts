@@ -1,5 +1,4 @@
 /** The routes under `api/`, by name and method. docs/reference/http-api.md describes each. */
-
 import { tellElection } from '../../../core/elections/election-story.ts';
 import { serverName } from '../../../core/elections/election-text.ts';
 import type { ElectionStory } from '../../../core/elections/story-types.ts';

@@ -3,7 +3,6 @@
  * of a lock recipe (see lock-layouts.ts). The search reads only the ephemerals. It ignores ACLs, so
  * that all users of the web UI can share one result.
  */
-
 import { parseContenderName } from '../../../core/locks/lock-layouts.ts';
 import type { SessionId } from '../../../core/session-id.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';

@@ -1,5 +1,4 @@
 /** The ensemble's problems, each with its remedy. */
-
 import type { VNode } from 'preact';
 import { type Finding, SEVERITY_LABELS } from '../../../../core/boards/finding.ts';
 import { Remedy } from '../../../../core/boards/remedy.ts';

@@ -1,5 +1,4 @@
 /** Leaders, elections and faults on one time axis, beside the latest of these events. */
-
 import type { VNode } from 'preact';
 import { formatAge } from '../../../../core/boards/board-format.ts';
 import type { PeerEvent } from '../../../events/peer-event.ts';

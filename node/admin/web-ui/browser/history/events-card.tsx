@@ -1,5 +1,4 @@
 /** This server's recent faults, elections and warnings, and its refused logins and connections. */
-
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 import type { PeerEvent, RefusalGroup } from '../../../events/peer-event.ts';
