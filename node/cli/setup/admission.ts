@@ -115,7 +115,7 @@ export async function makeOffer(
   const { config, settings } = board.read();
   refuseAsNewcomer(request, members, view);
   if (request.hasData && request.sid === null) {
-    const remedy = `To set it aside, ${leaveRemedy()}. Then join again`;
+    const remedy = `To set it aside, ${leaveRemedy(request.file)}. Then join again`;
     throw new CommandError('the joining board has data already', ExitCode.conflict, remedy);
   }
   await checkName(request, members);
@@ -182,7 +182,7 @@ function chooseId(
   if (hasData && sid !== null && findServer(members, sid) !== namesake)
     throw conflict(
       `the joining board has data already, as a server ${sid} that this ensemble does not know. ` +
-        `To set it aside, ${leaveRemedy()}. Then join again`,
+        `To set it aside, ${leaveRemedy(request.file)}. Then join again`,
     );
   if (namesake !== undefined) {
     const subject = `server ${namesake.sid} has the name ${server.host}`;

@@ -139,6 +139,7 @@ async function requestOffer(
       sid: earlierId(board, address),
       hasData,
       membership,
+      file: board.file,
     } satisfies JoinRequest);
     return channel.receive(2 * STEP_TIMEOUT_MS);
   };

@@ -32,6 +32,8 @@ export interface JoinRequest {
   readonly hasData: boolean;
   /** Null unless the joiner's data makes it a member of an ensemble with other servers. */
   readonly membership: JoinerMembership | null;
+  /** The joiner's zoo.cfg, for the commands in a refusal. */
+  readonly file: string;
 }
 
 export interface JoinerMembership {
@@ -66,7 +68,7 @@ const ADDRESSES_MAX = 256;
 
 /** Throws CommandError. */
 export function decodeRequest(message: JsonObject): JoinRequest & { readonly server: ServerSpec } {
-  const { version, line, addresses, isReplacement, sid, hasData, membership } = message;
+  const { version, line, addresses, isReplacement, sid, hasData, membership, file } = message;
   if (version !== packageVersion()) {
     throw new CommandError(
       `the joining board has Picket ${textOf(version, 40)}, and the inviting one ` +
@@ -86,6 +88,7 @@ export function decodeRequest(message: JsonObject): JoinRequest & { readonly ser
     sid: integerOf(sid, 0, SID_MAX),
     hasData: hasData === true,
     membership: decodeMembership(membership),
+    file: textOf(file, TEXT_MAX),
   };
 }
 

@@ -55,8 +55,7 @@ export interface Installation {
 
 export const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 
-/** `file` is the default for another board. */
-export function leaveRemedy(file = CONFIG_DEFAULT): string {
+export function leaveRemedy(file: string): string {
   const leave = boardCommand({ file }, 'leave');
   return `run ${leave}, with --local for a cloned disk or an ensemble that is gone`;
 }

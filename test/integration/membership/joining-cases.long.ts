@@ -296,7 +296,7 @@ test('init does not found an ensemble again after its data is lost', async () =>
   await a.server?.stop();
   for (const name of ['journal', 'snapshots'])
     fs.rmSync(a.path(`data/${name}`), { recursive: true });
-  await a.refuses('init --no-invite', conflict, /lost the data.* leave --config \S+ --local/);
+  await a.refuses('init --no-invite', conflict, /lost the data.* leave --local --config \S+/);
   await a.succeeds('leave --local');
   await form(a);
 });
