@@ -4,7 +4,6 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { ConfigError } from '../../config/config-error.ts';
-import { CONFIG_DEFAULT } from '../../config/default-config.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
 import { CA_FILE_KEY } from '../../config/keys/mqtt-tls-keys.ts';
 import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
