@@ -13,6 +13,7 @@ export const OMITTED_FILES: readonly string[] = [
   'integration/library/api.interop.ts',
   'integration/library/faults.interop.ts',
   // Shorter tests of the same subjects remain.
+  'integration/cli/full-tree.slow.ts',
   'integration/lab/course.slow.ts',
   'integration/lab/privileged.interop.ts',
   'integration/lab/self-care.slow.ts',
