@@ -1,6 +1,6 @@
 /** Combines the servers' records of one election, and names the parts that are missing. */
 import { ELECTIONS_MAX, type ElectionRecord } from './election-record.ts';
-import { describeCatchUp, explainOutcome, formatNames, type NameOf } from './election-text.ts';
+import { describeSync, explainOutcome, formatNames, type NameOf } from './election-text.ts';
 import type { ElectionStory } from './story-types.ts';
 import { drawVotes } from './vote-diagram.ts';
 
@@ -87,7 +87,7 @@ function describePart(record: ElectionRecord): string {
     outcome === 'join' && 'it joined when the leader was serving already',
     retries > 0 && `it needed ${retries + 1} attempts; the last began with: ${record.retryCause}`,
     omittedVotes > 0 && `its first ${omittedVotes} votes were not kept`,
-    catchUp !== null && `it ${describeCatchUp(catchUp)}`,
+    catchUp !== null && `it ${describeSync(catchUp)}`,
     times.join(', '),
   ];
   return sentences.flatMap((it) => (it === false ? [] : `${capitalize(it)}.`)).join(' ');

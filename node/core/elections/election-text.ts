@@ -34,12 +34,12 @@ export function summarizeRecord(record: ElectionRecord): [string, Record<string,
   const { sid, leader, epoch, cause, catchUp, detectionMs, votingMs, syncMs } = record;
   const hasJoined = record.outcome === 'join' || !record.voters.includes(sid);
   const text = hasJoined ? `joined leader ${leader}` : explainOutcome(leader, [record], serverName);
-  const caughtUp = catchUp === null ? {} : { catchUp: describeCatchUp(catchUp) };
+  const caughtUp = catchUp === null ? {} : { catchUp: describeSync(catchUp) };
   const detection = detectionMs === null ? {} : { detectionMs };
   return [`election: ${text}`, { epoch, cause, ...caughtUp, ...detection, votingMs, syncMs }];
 }
 
-export function describeCatchUp({ mode, txns }: CatchUp): string {
+export function describeSync({ mode, txns }: CatchUp): string {
   const received = `${txns} ${txns === 1 ? 'transaction' : 'transactions'}`;
   if (mode === 'snap') return `copied the leader's tree (SNAP), and then ${received}`;
   if (mode === 'trunc') return `discarded uncommitted writes (TRUNC), and received ${received}`;
