@@ -17,6 +17,7 @@ export function buildZabConfig(
   return {
     sid: config.sid,
     isObserver: config.isObserver,
+    mayBePromoted: config.voters.max > 0 && config.voters.isEligible,
     verifier: buildQuorumVerifier(config),
     configText: configText(config),
     tickTimeMs: config.tickTimeMs,

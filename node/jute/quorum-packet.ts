@@ -83,6 +83,8 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
       return writeNullIds(writer.int(message.storedPercent));
     case 'replay':
       return writePacket(writer, PacketType.replay, Number(message.isSupported), null);
+    case 'relax':
+      return writePacket(writer, PacketType.relax, message.intervalMs, null);
     case 'lag':
       return writePacket(writer, PacketType.lag, message.zxid, null);
     case 'upToDate':
@@ -296,6 +298,8 @@ export function decodeFromLeader(bytes: Buffer, start = 0, end = bytes.length): 
       };
     case PacketType.replay:
       return { type: 'replay', isSupported: zxid === 1 };
+    case PacketType.relax:
+      return { type: 'relax', intervalMs: Math.max(0, zxid) };
     case PacketType.boards:
       return { type: 'boards', ...decodeBoardsBody(requireData(data, 'board summary')) };
     case PacketType.ensemble:

@@ -20,6 +20,7 @@ export class LearnerService implements Upstream {
   private readonly clients: Downstream;
   private readonly leaderConfirmsSyncs: boolean;
   private readonly leaderRenewsSessions: boolean;
+  private readonly onTouched: () => void;
   private readonly touched = new SessionMap<number>();
   private readonly listeners = new Set<TouchListener>();
   /** The callbacks of each report that the leader has not confirmed, oldest first. */
@@ -30,7 +31,9 @@ export class LearnerService implements Upstream {
     clients: Downstream,
     leaderConfirmsSyncs: boolean,
     leaderRenewsSessions = false,
+    onTouched: () => void = () => undefined,
   ) {
+    this.onTouched = onTouched;
     this.toLeader = toLeader;
     this.clients = clients;
     this.leaderConfirmsSyncs = leaderConfirmsSyncs;
@@ -55,7 +58,9 @@ export class LearnerService implements Upstream {
   }
 
   touch(session: SessionId, timeoutMs: number): void {
+    const isFirst = this.touched.size === 0;
     this.touched.set(session, timeoutMs);
+    if (isFirst) this.onTouched();
   }
 
   confirmTouch(listener: TouchListener): boolean {

@@ -19,6 +19,8 @@ import { PeerState } from '../core/zab/election/vote.ts';
 import { DEFAULT_WINDOW_LIMITS, extendedWindow } from '../core/zab/history.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import { LAGGING } from '../core/zab/leader/catch-up.ts';
+import type { BoardsMessage } from '../core/zab/messages.ts';
+import { observerSlowdown } from '../core/zab/observers.ts';
 import type { Output, Role } from '../core/zab/outputs.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import { watchDiskStalls } from '../log/disk-stalls.ts';
@@ -263,7 +265,7 @@ export class PeerRuntime {
     this.slowFlushes.startMonitoring(() => this.pendingFlushMs);
     watchDiskStalls(() => (this.isHalted ? 0 : this.pendingFlushMs));
     this.waitMonitor.start();
-    this.net?.election.startMonitoring(this.zab.verifier.participants);
+    this.monitorVoters();
     this.awaitsPorts = true;
     this.joinIfPortsOpen();
   }
@@ -485,6 +487,7 @@ export class PeerRuntime {
         this.guard.onLeaderMessage(output.message);
         if (output.message.type === 'boards') {
           this.boards.handleLeaderMessage(output.message);
+          if (this.zab.isObserver) this.keepLinksToVoters(output.message);
           this.monitor.handlePermission(output.message.mayGo.includes(this.config.sid));
         }
         return this.service.learnerService?.fromLeader(output.message);
@@ -551,7 +554,7 @@ export class PeerRuntime {
     this.roleSinceMs = this.options.clock.monotonicMs();
     if (role === 'looking') this.waitMonitor.start();
     else this.waitMonitor.end();
-    if (role === 'looking') this.net?.election.startMonitoring(this.zab.verifier.participants);
+    if (role === 'looking') this.monitorVoters();
     else this.net?.election.stopMonitoring();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
@@ -564,6 +567,20 @@ export class PeerRuntime {
     this.boards.handleRoleChange(role);
     this.options.hooks.onRole?.(role, leader, epoch);
     if (role !== 'looking' && this.hasBootstrapMarker) this.removeBootstrapMarker();
+  }
+
+  private monitorVoters(): void {
+    const { verifier, isObserver } = this.zab;
+    const slowdown = isObserver ? observerSlowdown(verifier) : 1;
+    this.net?.election.startMonitoring(verifier.participants, slowdown);
+  }
+
+  /** The next leader can then announce itself at once, also to an observer that it cannot dial. */
+  private keepLinksToVoters({ news }: BoardsMessage): void {
+    for (const { sid, role, boot } of news) {
+      const isVoter = role === 'leading' || role === 'following';
+      if (isVoter && boot !== null) this.net?.election.keepLink(sid, boot);
+    }
   }
 
   /** A leftover bootstrap marker would hide a later data loss. */

@@ -106,6 +106,7 @@ export class RoleService {
       clients,
       zab.leaderConfirmsSyncs,
       zab.leaderRenewsSessions,
+      zab.neverVotes ? () => step({ type: 'touched' }) : undefined,
     );
     this.learnerService = service;
     clients.begin(service, epoch, zab.isOldLinkClosed);

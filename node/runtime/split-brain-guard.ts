@@ -15,6 +15,7 @@ import type { Cancel } from '../core/clock.ts';
 import { PeerState } from '../core/zab/election/vote.ts';
 import { areForeign, relationOf } from '../core/zab/identity.ts';
 import type { Input } from '../core/zab/inputs.ts';
+import { observerSlowdown } from '../core/zab/observers.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import type { EnsembleReport, Succession } from '../jute/ensemble-report.ts';
 import { SUPERSEDED_FILE_NAME } from '../log/layout.ts';
@@ -57,6 +58,9 @@ export class SplitBrainGuard {
   private readonly pendingSids = new Set<number>();
   private readonly heldVotes = new Map<number, Extract<Input, { type: 'notification' }>>();
   private readonly forks: ForkWatch;
+  /** The members that were absent at the last poll. */
+  private lastAbsentSids: readonly number[] = [];
+  private polls = 0;
   private obstacle: Obstacle | null;
   private hasServed = false;
   private hasLogged = false;
@@ -278,10 +282,30 @@ export class SplitBrainGuard {
       this.schedule();
       for (const [sid, { atMs }] of this.reports)
         if (clock.nowMs() - atMs > REPORT_TTL_MS) this.reports.delete(sid);
-      this.probe([...this.absentSids(), ...this.reports.keys()]);
+      this.probe([...this.takeDueSids(), ...this.reports.keys()]);
       this.forks.poll();
     };
     this.cancelTimer = clock.after(INTERVAL_MS, poll, 'coarse');
+  }
+
+  /**
+   * A voter probes all absent members, except observers that may only be rejoining after an
+   * election. An observer leaves that to its leader. Without one, it probes the absent voters, and
+   * the other observers in turn.
+   */
+  private takeDueSids(): number[] {
+    const { config, zab } = this.options;
+    const { verifier, isObserver, isServing } = zab;
+    const absent = this.absentSids().filter((sid) => sid !== config.sid);
+    const voters = absent.filter((sid) => verifier.isParticipant(sid));
+    const others = absent.filter((sid) => !voters.includes(sid));
+    const lasting = others.filter((sid) => this.lastAbsentSids.includes(sid));
+    this.lastAbsentSids = absent;
+    this.polls += 1;
+    if (!isObserver) return [...voters, ...lasting];
+    if (isServing) return [];
+    const period = observerSlowdown(verifier) ** 2;
+    return [...voters, ...others.filter((sid) => (sid + config.sid + this.polls) % period === 0)];
   }
 
   private absentSids(): number[] {

@@ -25,6 +25,8 @@ import { formatVoters, type VoterList, voterListOf } from './voter-list.ts';
 export interface ZabConfig extends HeartbeatConfig {
   readonly sid: number;
   readonly isObserver: boolean;
+  /** While this peer is an observer, a leader may promote it (automatic voters). */
+  readonly mayBePromoted?: boolean;
   /** The quorum configuration as text, with its `version=` line. */
   readonly configText: string;
   /** How long a learner tries to reach its leader, in ticks. */
@@ -222,6 +224,10 @@ export class ZabContext {
     return this.history.hasVote || this.assumesFirstStart;
   }
 
+  get neverVotes(): boolean {
+    return this.config.isObserver && this.config.mayBePromoted !== true;
+  }
+
   get initLimitMs(): number {
     return this.config.initLimitTicks * this.config.tickTimeMs;
   }
@@ -244,6 +250,8 @@ export class ZabContext {
       configVersion: members.versionFor(leader),
       ...buildTrailer(config),
       ...(config.newEnsembleId === undefined ? {} : data),
+      announcesLeader: true,
+      ...(this.neverVotes && { neverVotes: true }),
       voters: members.own,
       rememberedVoters: members.remembered,
       ...(history.hasVote ? {} : { hasVote: false }),

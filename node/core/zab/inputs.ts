@@ -70,6 +70,8 @@ export type Input =
   | { readonly type: 'confirm'; readonly token: number; readonly isLazy?: boolean }
   /** Learner only: a message for the leader (request, revalidate). */
   | { readonly type: 'toLeader'; readonly message: ZabMessage }
+  /** Learner only: a session was touched, which the next `answerPing` reports. */
+  | { readonly type: 'touched' }
   /** Leader or learner: give up the role and start an election. */
   | { readonly type: 'resign'; readonly reason: string }
   /**

@@ -56,6 +56,8 @@ export const PacketType = {
   lag: 0x5014,
   /** Picket only: sent to learners that sent `Trailer.replaysResults`. */
   replay: 0x5015,
+  /** Picket only: sent to observers that sent `Trailer.announcesLeader`. */
+  relax: 0x5016,
 } as const;
 
 export interface SessionTouch {
@@ -99,6 +101,10 @@ export interface Trailer {
   readonly replaysResults?: boolean;
   /** From a leader: it accepts `progress`. */
   readonly acceptsProgress?: boolean;
+  /** From a learner: as a leader, it would announce itself (observers.ts). It accepts `relax`. */
+  readonly announcesLeader?: boolean;
+  /** From an observer: no leader will promote it by itself. */
+  readonly neverVotes?: boolean;
   /** From a learner: the voters in its configuration. */
   readonly voters?: VoterList;
   /** From a learner: the voter lists that it remembers (see membership-memory.ts). */
@@ -120,6 +126,8 @@ export interface Trailer {
   readonly pendingConfig?: string;
   /** Only in election notifications: see `Notification.lagsBehind`. */
   readonly lagsBehind?: Zxid;
+  /** Only in election notifications: see `Notification.isEstablished`. */
+  readonly isEstablished?: boolean;
 }
 
 /** FOLLOWERINFO, or OBSERVERINFO when `isObserver`: the first packet of a learner. */
@@ -217,6 +225,11 @@ export interface LagMessage {
 export interface ReplayMessage {
   readonly type: 'replay';
   readonly isSupported: boolean;
+}
+/** Relaxes an observer (observers.ts), which is pinged at this interval from now on. 0 ends that. */
+export interface RelaxMessage {
+  readonly type: 'relax';
+  readonly intervalMs: number;
 }
 /** A learner's request to validate a session and become its owner. */
 export interface RevalidateMessage {
@@ -341,6 +354,7 @@ export type ZabMessage =
   | TimeoutMessage
   | LagMessage
   | ReplayMessage
+  | RelaxMessage
   | RevalidateMessage
   | RevalidatedMessage
   | RenewMessage

@@ -47,6 +47,7 @@ import { ConfigExchange } from './membership/config-exchange.ts';
 import { Configurations } from './membership/configurations.ts';
 import type { MembershipMemory } from './membership-memory.ts';
 import type { Successor, ZabMessage } from './messages.ts';
+import { isAnnouncement, joinAnnounced } from './observers.ts';
 import type { Output } from './outputs.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
 import { formatVoters, type VoterList } from './voter-list.ts';
@@ -92,6 +93,8 @@ export class ZabPeer {
   private readonly blockingLists = new Set<VoterList>();
   /** When this peer last served, or when it started if it has not served yet. */
   private lastServedMs = 0;
+  /** The last epoch that this peer has announced to the observers. */
+  private announcedEpoch = 0;
   private isAbstaining = false;
   private isStopped = false;
 
@@ -132,6 +135,10 @@ export class ZabPeer {
 
   get isObserver(): boolean {
     return this.ctx.config.isObserver;
+  }
+
+  get neverVotes(): boolean {
+    return this.ctx.neverVotes;
   }
 
   get isOnlyVoter(): boolean {
@@ -302,6 +309,7 @@ export class ZabPeer {
       else if (role.successor === null) this.startElection(role.abandonReason);
       else this.completeTransfer(role.successor, role.abandonReason);
     }
+    if (this.leader?.isServing === true && this.announcedEpoch !== this.epoch) this.announce();
     if (!this.isStopped) this.ctx.storeMembership();
     const outputs = this.ctx.takeOutputs();
     if (!this.ctx.hasHalted) return outputs;
@@ -374,6 +382,9 @@ export class ZabPeer {
         return this.leader?.confirm(input.token, input.isLazy ?? false);
       case 'toLeader':
         return this.learner?.toLeader(input.message);
+      case 'touched':
+        if (this.learner !== null) this.learner.monitor.hasTouches = true;
+        return;
       case 'resign':
         if (this.election === null) this.startElection(input.reason);
         return;
@@ -412,6 +423,14 @@ export class ZabPeer {
     if (leader?.abandonReason !== null || supporters === null || nowMs < supporters.dueMs) return;
     for (const sid of supporters.takeMissing(leader.learners, nowMs + heartbeats.timeoutMs()))
       this.notify(sid, { ...this.leaderNotification(), state: PeerState.looking });
+  }
+
+  /** Tells the observers that have not connected that this peer leads: see observers.ts. */
+  private announce(): void {
+    this.announcedEpoch = this.epoch;
+    const connected = new Set(Array.from(this.leader?.learners ?? [], ({ sid }) => sid));
+    for (const sid of this.ctx.config.verifier.observers)
+      if (!connected.has(sid)) this.notify(sid, this.leaderNotification());
   }
 
   private electionLink(sid: number, isUp: boolean): void {
@@ -471,10 +490,15 @@ export class ZabPeer {
     // ignore any stale notification that still names it as the leader.
     const mayLead = this.ctx.mayVote && !this.ctx.mustResync;
     if (!mayLead && notification.leader === this.ctx.config.sid) return;
+    const epoch = this.learner?.establishedEpoch ?? 0;
+    if (epoch > 0 && isAnnouncement(this.ctx, from, notification, epoch))
+      this.startElection(`server ${from} has become the leader`);
     this.elections.record(from, notification);
     if (this.election !== null) {
-      const successor = detectSuccessor(this.ctx, from, notification);
-      this.finishElection(successor ?? this.election.receive(from, notification, this.ctx.nowMs));
+      const known =
+        detectSuccessor(this.ctx, from, notification) ??
+        joinAnnounced(this.ctx, from, notification);
+      this.finishElection(known ?? this.election.receive(from, notification, this.ctx.nowMs));
       if (!this.candidacy.isDeclinedByQuorum(from, notification)) return;
       if (this.election?.hasNoCandidate === true) this.candidacy.becomeFallbackCandidate();
       return this.restartElectionIfEligible();
@@ -630,6 +654,7 @@ export class ZabPeer {
       electionEpoch: this.voteRound,
       version: NOTIFICATION_VERSION,
       config: this.ctx.config.configText,
+      ...(this.leader?.isServing === true && { isEstablished: true }),
     };
   }
 
@@ -683,8 +708,9 @@ export class ZabPeer {
     const askAtMs = this.ctx.nowMs + this.ctx.heartbeats.timeoutMs();
     this.supporters = new Supporters(this.electionConfig, elected, askAtMs);
     const others = new Set([...elected.supporters].filter((sid) => sid !== config.sid));
+    const isNeeded = !config.verifier.containsQuorum(others) && !config.isObserver;
     if (isLeader) this.lead();
-    else this.follow(elected.vote.leader, !config.verifier.containsQuorum(others));
+    else this.follow(elected.vote.leader, isNeeded);
   }
 
   /** Completes a leadership transfer to the named successor, without an election. */
@@ -781,6 +807,7 @@ export class ZabPeer {
   private startElection(reason: string): void {
     if (this.isAbstaining) return this.abstain();
     this.ctx.log('info', `looking for a leader: ${reason}`);
+    const relaxedBy = this.learner?.monitor.isRelaxed === true ? this.learner.leader : undefined;
     this.leaveRole(reason);
     this.ctx.closeSuccessorLink(reason);
     this.ctx.updateRole();
@@ -795,7 +822,8 @@ export class ZabPeer {
     const isDeclining = this.candidacy.isDeclining && this.ctx.mayVote;
     const own = !isVoter || isDeclining ? NO_VOTE : this.vote;
     const { nowMs } = this.ctx;
-    const { electionConfig, round, disconnectedSids, elections } = this;
+    const { round, disconnectedSids, elections } = this;
+    const electionConfig = { ...this.electionConfig, lastLeader: isVoter ? undefined : relaxedBy };
     if (isVoter && !this.ctx.mayVote) elections.stand(round, null, 'it may have lost data');
     else if (isVoter) elections.stand(round, this.vote, this.candidacy.declineReason);
     const early = this.earlyVotes.take(nowMs);

@@ -32,6 +32,8 @@ export interface CheckedServer {
   /** Its incarnation. A restart discards the earlier results. */
   readonly boot: string | null;
   readonly isVoter: boolean;
+  /** One success suffices for this incarnation. */
+  readonly isTestedOnce?: boolean;
 }
 
 /** Receives null on success. */
@@ -122,6 +124,7 @@ export class DialCheck {
     check.failures = error === null ? 0 : check.failures + 1;
     if (isVoter && error !== null && check.failures === FAILURES_TO_REPORT)
       log.warn(`server ${sid} is online, but an election could not reach it: ${error.message}`);
+    if (error === null && check.isTestedOnce) return;
     const intervalMs = INTERVAL_TICKS_PER_SERVER * tickTimeMs * this.checks.size;
     const retryMs = check.failures < FAILURES_TO_REPORT ? 0 : RETRY_MS;
     check.dueAtMs = timers.nowMs() + (error === null ? Math.max(intervalMs, RETRY_MS) : retryMs);

@@ -9,7 +9,8 @@
  * it on every new connection; notifications are idempotent.
  *
  * While this server is not serving, it monitors its connections to the voters: it replaces
- * unresponsive ones and dials missing voters at least every second. Otherwise, the port is idle.
+ * unresponsive ones and dials missing voters at least every second. Otherwise, the port is idle,
+ * except that an observer restores its connections to the voters.
  *
  * A guest is a server that is not listed in the local zoo.cfg. Guests are accepted because they may
  * be observers.
@@ -107,6 +108,8 @@ interface PeerSlot {
   dialedAtMs: number;
   /** The last dial that `dialBriefly` has started. */
   briefDial?: Socket | undefined;
+  /** The incarnation in the last call of `keepLink`. */
+  boot?: string;
   /** The peer's last vote advertised no heartbeat interval, so the peer is not pinged. */
   lacksPings: boolean;
   /** A connection timed out, and none has been shown to work since. */
@@ -261,18 +264,31 @@ export class ElectionPort {
     }
   }
 
-  /** Starts monitoring the connections to the voters `sids` while this server is not serving. */
-  startMonitoring(sids: ReadonlySet<number>): void {
+  /** Connects to incarnation `boot` of a server, replacing a connection to an earlier one. */
+  keepLink(sid: number, boot: string): void {
+    const slot = this.isClosed ? null : this.getOrCreateSlot(sid);
+    if (slot === null) return;
+    if ((slot.link?.lastVote?.boot ?? slot.boot ?? boot) !== boot) this.dropLink(slot);
+    slot.boot = boot;
+    if (slot.link === null) this.scheduleDial(slot);
+  }
+
+  /**
+   * Starts monitoring the connections to the voters `sids` while this server is not serving.
+   * `slowdown` stretches the checks, and with them their timeouts.
+   */
+  startMonitoring(sids: ReadonlySet<number>, slowdown = 1): void {
     this.voters = sids;
-    const { limits } = this.options;
-    if (limits === undefined || this.cancelMonitor !== null || this.isClosed) return;
+    if (this.options.limits === undefined || this.cancelMonitor !== null || this.isClosed) return;
+    const pingTimeoutMs = slowdown * this.options.limits.pingTimeoutMs;
+    const limits = { ...this.options.limits, pingTimeoutMs };
     this.monitoringSinceMs = this.timers.nowMs();
     for (const slot of this.slots.values()) {
       slot.link?.expectResponse();
       // Forget the last vote sent to an observer, because it names the previous leader.
       if (!sids.has(slot.sid)) slot.lastNotification = null;
     }
-    const intervalMs = Math.min(limits.pingTimeoutMs / PINGS_PER_TIMEOUT, DIAL_BACKOFF_MAX_MS);
+    const intervalMs = Math.min(pingTimeoutMs / PINGS_PER_TIMEOUT, slowdown * DIAL_BACKOFF_MAX_MS);
     const scheduleCheck = (): void => {
       this.cancelMonitor = this.timers.after(intervalMs, () => {
         scheduleCheck();

@@ -14,6 +14,7 @@ import type { ServerStats } from '../../core/boards/server-stats.ts';
 import type { Cancel } from '../../core/clock.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { BoardsMessage, ZabMessage } from '../../core/zab/messages.ts';
+import { observerSlowdown } from '../../core/zab/observers.ts';
 import type { Role } from '../../core/zab/outputs.ts';
 import { BoardSummaries, computeLag } from './board-summaries.ts';
 import { BoardViews } from './board-views.ts';
@@ -25,14 +26,11 @@ import { Lockout } from './lockout.ts';
 import type { ConnectedServer } from './member-timers.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
 import type { BoardReportsOptions } from './report-options.ts';
+import { isReportDue, ViewSchedule } from './report-schedule.ts';
 import { VoterReports } from './voter-reports.ts';
 import { VoterRisks } from './voter-risks.ts';
 
 const POLL_MS = 1000;
-/** Interval for metrics such as the temperature. State changes are reported sooner. */
-const REPORT_INTERVAL_MS = 5000;
-/** Keeps timer jitter from delaying a report by a whole poll. */
-const JITTER_MS = 100;
 
 export class BoardReports {
   private readonly options: BoardReportsOptions;
@@ -45,6 +43,8 @@ export class BoardReports {
   private readonly damage: DamageTransfer;
   private readonly summaries: BoardSummaries;
   private readonly views: BoardViews;
+  private schedule = new ViewSchedule(0);
+  /** As learner: when this server last reported. */
   private reportedAtMs = Number.NEGATIVE_INFINITY;
   private reportedState = '';
   private cancel: Cancel | null = null;
@@ -90,7 +90,8 @@ export class BoardReports {
     this.permissions.clear();
     this.voters.handleRoleChange();
     this.known.leaderView = null;
-    this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    this.schedule = new ViewSchedule(this.known.nowMs);
+    this.markChanged();
     if (role !== 'looking') this.refresh();
   }
 
@@ -98,7 +99,7 @@ export class BoardReports {
   setLocalState(state: LocalBoardState): void {
     const isChanged = hasChanged(this.local.localState, state);
     this.local.localState = state;
-    if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (isChanged) this.markChanged();
     if (isChanged) this.refresh();
   }
 
@@ -129,7 +130,7 @@ export class BoardReports {
     this.permissions.handleRequest(sid, link, report, this.risks.dependableVoters());
     const isChanged =
       previous?.link !== link || hasChanged(previous.report, report) || report.asksToGo;
-    if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (isChanged) this.markChanged();
     if (isChanged) this.refresh();
   }
 
@@ -222,20 +223,20 @@ export class BoardReports {
       link: this.known.linkOf(sid),
     });
     this.known.looking.delete(sid);
-    this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    this.markChanged();
     this.refresh();
   }
 
   private poll(): void {
     this.lockout.checkDials();
     this.lockout.endLockout();
-    if (this.local.checkStorage()) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (this.local.checkStorage()) this.markChanged();
     const { isEncrypted, data } = this.options;
     const { state: dataState, reason, onRestart } = data?.() ?? {};
     this.damage.transferIfDamaged(dataState === 'damaged');
     const links = `${isEncrypted()} ${this.known.failedDials.map(({ sid }) => sid)}`;
     const state = `${links} ${reason} ${onRestart} ${this.voters.reportFields.voting?.hasVote}`;
-    if (state !== this.reportedState) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (state !== this.reportedState) this.markChanged();
     this.reportedState = state;
     this.refresh();
     this.cancel = this.options.clock.after(POLL_MS, () => this.poll(), 'coarse');
@@ -247,10 +248,18 @@ export class BoardReports {
     this.voters.update();
     const isChanged = this.views.publishView();
     // Report a change immediately: learners find out about a missing board only from the leader.
-    if (isChanged && zab.leading !== null) this.reportedAtMs = Number.NEGATIVE_INFINITY;
-    if (!zab.isServing || this.known.nowMs - this.reportedAtMs < REPORT_INTERVAL_MS - JITTER_MS)
-      return;
-    this.reportedAtMs = this.known.nowMs;
+    if (isChanged && zab.leading !== null) this.markChanged();
+    if (!zab.isServing) return;
+    const { nowMs } = this.known;
+    const slowdown = observerSlowdown(zab.verifier);
+    const receivers = this.known.learners().filter((learner) => {
+      const { link, report } = this.known.received.get(learner.sid) ?? {};
+      const awaitsAnswer = report?.asksToGo === true;
+      return link === learner.link && this.schedule.take(learner, nowMs, slowdown, awaitsAnswer);
+    });
+    const isDue = zab.leading === null && isReportDue(nowMs - this.reportedAtMs, zab.neverVotes);
+    if (!isDue && receivers.length === 0) return;
+    this.reportedAtMs = nowMs;
     const allStats = this.summaries.serverStats();
     const withStats = <T extends { readonly sid: number }>(board: T): T => {
       const stats = allStats.get(board.sid);
@@ -265,8 +274,12 @@ export class BoardReports {
       mayGo: this.permissions.sids,
       ...this.voters.summaryFields,
     };
-    const links = new Set(this.known.learners().map(({ link }) => link));
-    for (const { link } of this.known.received.values()) if (links.has(link)) send(link, message);
+    for (const { link } of receivers) send(link, message);
+  }
+
+  private markChanged(): void {
+    this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    this.schedule.onChange();
   }
 
   private connectedServers(): Map<number, ConnectedServer> {

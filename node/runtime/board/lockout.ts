@@ -31,15 +31,19 @@ export class Lockout {
     // Keep the results through an election.
     if (!zab.isServing || (this.known.leaderView === null && this.known.received.size === 0))
       return;
+    const learners = this.known.learners();
     const online =
       this.known.leaderView?.message.news ??
-      this.known.learners().flatMap(({ sid, link }) => {
+      learners.flatMap(({ sid, link }) => {
         const received = this.known.received.get(sid);
         return received?.link === link ? received.report : [];
       });
     const servers = online
       .filter(({ sid, stats }) => sid !== config.sid && stats !== undefined)
-      .map(({ sid, boot }) => ({ sid, boot, isVoter: zab.verifier.isParticipant(sid) }))
+      .map(({ sid, boot }) => {
+        const isTestedOnce = learners.some((it) => it.sid === sid && it.neverVotes);
+        return { sid, boot, isVoter: zab.verifier.isParticipant(sid), isTestedOnce };
+      })
       .filter(({ isVoter }) => !config.isObserver && (isVoter || this.testsKeys));
     const hasHeartbeats = config.heartbeats.intervalMs > 0;
     dialCheck?.()?.poll(servers, hasHeartbeats ? zab.heartbeatTimeout.timeoutMs : 0);

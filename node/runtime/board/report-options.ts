@@ -33,6 +33,7 @@ export interface BoardReportsOptions {
     | 'leaderSid'
     | 'isServing'
     | 'isLagging'
+    | 'neverVotes'
     | 'heartbeatTimeout'
     | 'describeCatchUp'
     | 'flushPendingSinceMs'

@@ -4,6 +4,7 @@
  * that a quorum agrees on. Only liveness depends on that choice, not safety: Zab's discovery phase
  * checks it again. A vote from or for a peer that is not a participant must never be counted.
  */
+import { observerSlowdown } from '../observers.ts';
 import type { QuorumVerifier } from '../quorum-verifier.ts';
 import { AMNESIAC_ZXID, isGreaterVote, type Notification, PeerState, type Vote } from './vote.ts';
 
@@ -20,8 +21,10 @@ export interface ElectionConfig {
   readonly mayElect?: (sid: number) => boolean;
   /** Returns false if a periodic resend must skip this voter: see resend-limit.ts. */
   readonly tryResend?: (to: number) => boolean;
-  /** Non-voters that may know a newer configuration. Each resend of the vote also goes to them. */
+  /** Non-voters that may know a newer configuration. Resends also go to them, a few at a time. */
   readonly nonVoters?: readonly number[];
+  /** Set for a relaxed observer (../observers.ts), which at first asks only its last leader. */
+  readonly lastLeader?: number | undefined;
   /** An alternative quorum rule, used only to join a leader that the others have elected. */
   readonly joinVerifier?: QuorumVerifier;
 }
@@ -43,6 +46,9 @@ export const NOTIFICATION_VERSION = 2;
 
 /** An observer's maximum resend interval, as a multiple of the initial interval. */
 const OBSERVER_RESEND_FACTOR = 10;
+/** A relaxed observer's wait for an announcement, as a multiple of the initial interval. */
+const ANNOUNCEMENT_WAIT_FACTOR = 4;
+const NON_VOTERS_PER_RESEND = 3;
 /** How long a peer waits for a quorum of other servers to confirm an existing leader. */
 const FOLLOWERS_WAIT_MS = 2000;
 
@@ -65,6 +71,10 @@ export class Election {
   private resendAtMs: number;
   /** True once `begin` has processed the early votes. Nothing is sent before that. */
   private hasStarted = false;
+  private awaitsAnnouncement: boolean;
+  /** A Picket voter has sent a vote since the last resend. */
+  private hasHeardVoter = false;
+  private nonVotersAsked = 0;
   /** When the current quorum's vote becomes final; Infinity while there is no quorum. */
   private finalAtMs = Number.POSITIVE_INFINITY;
 
@@ -84,7 +94,9 @@ export class Election {
     this.proposal = own;
     this.disconnectedSids = disconnectedSids;
     this.notify = notify;
-    this.resendIntervalMs = config.notificationMinMs;
+    this.awaitsAnnouncement = config.lastLeader !== undefined;
+    const waitFactor = ANNOUNCEMENT_WAIT_FACTOR + observerSlowdown(config.verifier);
+    this.resendIntervalMs = config.notificationMinMs * (this.awaitsAnnouncement ? waitFactor : 1);
     this.resendAtMs = nowMs + this.resendIntervalMs;
   }
 
@@ -108,15 +120,16 @@ export class Election {
     this.recordOwn();
     for (const [from, notification] of early) this.receive(from, notification, nowMs);
     this.hasStarted = true;
-    this.broadcast();
+    this.broadcast((sid) => !this.awaitsAnnouncement || sid === this.config.lastLeader);
     return this.decide(nowMs);
   }
 
   tick(nowMs: number): Elected | null {
     if (nowMs >= this.finalAtMs) return this.electionResult();
     if (nowMs >= this.resendAtMs) {
+      this.awaitsAnnouncement = false;
       this.broadcast(this.config.tryResend);
-      for (const sid of this.config.nonVoters ?? []) this.send(sid);
+      this.askNonVoters();
       this.resendIntervalMs = Math.min(this.resendIntervalMs * 2, this.resendIntervalMsMax);
       this.resendAtMs = nowMs + this.resendIntervalMs;
     }
@@ -147,6 +160,12 @@ export class Election {
     if (!this.config.verifier.isParticipant(from)) {
       if (n.state === PeerState.looking) this.respondToNonParticipant(from, nowMs);
       return null;
+    }
+    if (n.boot !== undefined) this.hasHeardVoter = true;
+    if (this.awaitsAnnouncement && n.state !== PeerState.looking) {
+      // The others have a leader, but its announcement is missing or does not suffice.
+      this.awaitsAnnouncement = false;
+      this.resendSoon(nowMs);
     }
     if (!this.config.verifier.isParticipant(n.leader)) {
       // The sender has a different configuration: reply with this peer's vote and configuration.
@@ -192,13 +211,26 @@ export class Election {
 
   /**
    * Participants notify each other of changes. An observer, or a peer that lost its data (see
-   * amnesia.ts), is not notified, so it must poll more often to learn of a new leader.
+   * amnesia.ts), may not be notified, so it must poll more often to learn of a new leader.
    */
   private get resendIntervalMsMax(): number {
     const { verifier, sid, notificationMinMs, notificationMaxMs } = this.config;
     const isVoter = verifier.isParticipant(sid) && this.initial.zxid !== AMNESIAC_ZXID;
     if (isVoter) return notificationMaxMs;
-    return Math.min(notificationMaxMs, OBSERVER_RESEND_FACTOR * notificationMinMs);
+    const intervalMs = Math.min(notificationMaxMs, OBSERVER_RESEND_FACTOR * notificationMinMs);
+    return verifier.observers.has(sid) ? intervalMs * observerSlowdown(verifier) : intervalMs;
+  }
+
+  /** An observer leaves this to a voter that responds, which passes on what it learns. */
+  private askNonVoters(): void {
+    const { verifier, sid, nonVoters = [] } = this.config;
+    const isLeftToVoter = this.hasHeardVoter && verifier.observers.has(sid);
+    this.hasHeardVoter = false;
+    if (isLeftToVoter || nonVoters.length === 0) return;
+    const first = this.nonVotersAsked % nonVoters.length;
+    const inTurn = [...nonVoters.slice(first), ...nonVoters.slice(0, first)];
+    for (const to of inTurn.slice(0, NON_VOTERS_PER_RESEND)) this.send(to);
+    this.nonVotersAsked += NON_VOTERS_PER_RESEND;
   }
 
   /** This participant declines to lead (see candidacy.ts) and has not seen another candidate. */

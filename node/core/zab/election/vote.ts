@@ -34,6 +34,8 @@ export interface Notification extends Vote {
   readonly timeout?: RaisedTimeout;
   /** From a leader: its last commit, if the receiver is too far behind (leader/learner-lag.ts). */
   readonly lagsBehind?: Zxid;
+  /** From a leader: it serves, and `peerEpoch` is its epoch. */
+  readonly isEstablished?: boolean;
   /** Identifies the current run of the sender's process (its incarnation). */
   readonly boot?: string;
 }

@@ -2,7 +2,7 @@
  * The leader's heartbeats: when to ping each learner, and whether a quorum is responding. A
  * ZooKeeper learner is pinged twice per tick. A learner that supports heartbeats is pinged at the
  * leader's own `heartbeatMs` interval, and has a shorter timeout. A learner that announced
- * `earlyHeartbeats` is also pinged during discovery.
+ * `earlyHeartbeats` is also pinged during discovery. Observers are relaxed: see ../observers.ts.
  */
 import type { ZabContext } from '../context.ts';
 import type { Notification } from '../election/vote.ts';
@@ -107,6 +107,28 @@ export class LeaderHeartbeat {
     return !config.verifier.containsQuorum(possibleSupporters);
   }
 
+  /** Relaxes the observers if the next leader will announce itself, and otherwise ends that. */
+  relaxObservers(handlers: ReadonlyMap<number, LearnerHandler>): void {
+    const { config, nowMs } = this.ctx;
+    let willAnnounce = config.heartbeatMs > 0;
+    for (const { sid, announcesLeader } of handlers.values())
+      if (!announcesLeader && config.verifier.isParticipant(sid)) willAnnounce = false;
+    for (const handler of handlers.values()) {
+      const { sid, link, claimsObserver, isUpToDate, announcesLeader, heartbeatMs } = handler;
+      if (!claimsObserver || !isUpToDate || !announcesLeader || heartbeatMs === 0) continue;
+      // The next leader does not know an unlisted observer.
+      const isRelaxed = willAnnounce && config.verifier.observers.has(sid);
+      const wantedMs = handler.neverVotes ? Number.POSITIVE_INFINITY : config.heartbeatMs;
+      const intervalMs = isRelaxed ? Math.ceil(Math.min(wantedMs, this.maxIntervalMs)) : 0;
+      if (intervalMs === handler.relaxedMs) continue;
+      // A shorter timeout must not count the time since the last slow ping.
+      if (this.isResponsive(handler)) handler.lastReceivedMs = nowMs;
+      handler.relaxedMs = intervalMs;
+      handler.nextPingMs = nowMs;
+      this.ctx.send(link, { type: 'relax', intervalMs });
+    }
+  }
+
   /** Sends a ping with `zxid` to each learner that is due one. */
   sendPings(handlers: Iterable<LearnerHandler>, zxid: number): void {
     const { nowMs, pausedMs, config } = this.ctx;
@@ -195,16 +217,17 @@ export class LeaderHeartbeat {
     return this.ctx.config.tickTimeMs / 2;
   }
 
-  private intervalMs({ heartbeatMs }: LearnerHandler): number {
+  private intervalMs({ heartbeatMs, relaxedMs }: LearnerHandler): number {
+    if (relaxedMs > 0) return Math.min(relaxedMs, this.maxIntervalMs);
     const configuredMs = this.ctx.config.heartbeatMs;
     return configuredMs === 0 || heartbeatMs === 0
       ? this.maxIntervalMs
       : Math.min(configuredMs, this.maxIntervalMs);
   }
 
-  private limitMs({ heartbeatMs }: LearnerHandler): number {
+  private limitMs({ heartbeatMs, relaxedMs }: LearnerHandler): number {
     const { syncLimitMs, config } = this.ctx;
     if (config.heartbeatMs === 0 || heartbeatMs === 0) return syncLimitMs;
-    return this.ctx.heartbeats.timeoutMs();
+    return this.ctx.heartbeats.timeoutMs(relaxedMs || config.heartbeatMs);
   }
 }

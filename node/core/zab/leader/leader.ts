@@ -279,6 +279,7 @@ export class Leader {
     if (this.abandonReason !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
     this.announceReplay();
+    this.heartbeat.relaxObservers(this.handlers);
     if (this.isServing) this.lag.update();
     // A journal that advances is not stalled, but its backlog limits the rate of all writes.
     if (this.lag.isLeaderBehind(Math.max(this.acks.ownZxid, this.initial.lastZxid)))

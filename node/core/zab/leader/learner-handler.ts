@@ -35,7 +35,7 @@ export class LearnerHandler {
   sid = -1;
   /** The learner counts in no quorum: it is an observer, or is not listed as a voter. */
   isObserver = false;
-  private claimsObserver = false;
+  claimsObserver = false;
   /** The learner gets PROPOSAL and COMMIT, not INFORM, as any current or future voter must. */
   getsProposals = false;
   /** The learner is a Picket server that is too old for reconfiguration, or has it disabled. */
@@ -69,6 +69,10 @@ export class LearnerHandler {
   hasEarlyHeartbeats = false;
   /** 0 if the learner does not support heartbeats. */
   heartbeatMs = 0;
+  announcesLeader = false;
+  neverVotes = false;
+  /** The ping interval in its last `relax`; 0 unless it is relaxed (../observers.ts). */
+  relaxedMs = 0;
   /** The `Heartbeats.version` that it has been told; Infinity if its timeout does not adapt. */
   timeoutVersion = Number.POSITIVE_INFINITY;
   /** The learner supports cumulative COMMITs, which also cover all earlier transactions. */
@@ -134,6 +138,8 @@ export class LearnerHandler {
     this.hasVote = info.hasVote ?? true;
     this.acceptedEpoch = info.acceptedEpoch;
     this.heartbeatMs = info.heartbeatMs ?? 0;
+    this.announcesLeader = info.announcesLeader ?? false;
+    this.neverVotes = info.isObserver && info.neverVotes === true;
     if (info.sharesTimeout === true) this.timeoutVersion = 0;
     this.hasEarlyHeartbeats = info.earlyHeartbeats ?? false;
     this.supportsCumulativeAcks = info.supportsCumulativeAcks ?? false;

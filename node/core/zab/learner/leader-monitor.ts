@@ -3,6 +3,7 @@
  * A Picket leader announces its heartbeat interval, which is shorter than its tickTime, so a hung
  * leader is detected in a fraction of a second. Until this peer serves, the timeout is initLimit,
  * unless the leader also sends heartbeats during discovery and synchronization (early heartbeats).
+ * A relaxed observer (../observers.ts) waits for syncLimit.
  *
  * If a check runs late, this process has stalled and may not have read the leader's messages. The
  * timeout then restarts, unless the last message is older than syncLimit.
@@ -24,6 +25,10 @@ export class LeaderMonitor {
   private heartbeatMs = 0;
   /** The leader's heartbeat interval before this peer serves, or 0 for none. */
   private earlyHeartbeatMs: number;
+  /** The leader's ping interval while this peer is a relaxed observer; otherwise 0. */
+  relaxedMs = 0;
+  /** A touch waits for the next response to a ping. */
+  hasTouches = false;
   private comparesDigests = false;
   private supportsBoards = false;
   /** The leader supports cumulative ACKs and COMMITs, which also cover all earlier transactions. */
@@ -55,9 +60,9 @@ export class LeaderMonitor {
   }
 
   touch(): void {
-    const { leader, lastReceivedMs, servingSinceMs, heartbeatMs } = this;
+    const { leader, lastReceivedMs, servingSinceMs, intervalMs } = this;
     if (!this.isPaused)
-      this.ctx.heartbeats.recordGap(leader, lastReceivedMs, servingSinceMs, heartbeatMs);
+      this.ctx.heartbeats.recordGap(leader, lastReceivedMs, servingSinceMs, intervalMs);
     this.isInDoubt = false;
     this.lastReceivedMs = this.ctx.nowMs;
     this.sinceMs = this.ctx.nowMs;
@@ -95,10 +100,16 @@ export class LeaderMonitor {
     return this.heartbeatMs > 0;
   }
 
+  /** False while a voter is looking for a leader, because its election may need this peer. */
+  get isRelaxed(): boolean {
+    return this.relaxedMs > 0 && !this.isInDoubt;
+  }
+
   /** `hasJoined`: this peer has acknowledged NEWLEADER. */
   answerPing(link: number, zxid: Zxid, hasJoined: boolean): void {
     const { ctx } = this;
     this.pingAnsweredAtMs = ctx.nowMs;
+    this.hasTouches = false;
     if (hasJoined) ctx.put({ type: 'answerPing', link, zxid });
     else if (this.earlyHeartbeatMs > 0) ctx.send(link, { type: 'ping', zxid, sessions: [] });
     if (!hasJoined || this.timeoutVersion >= ctx.heartbeats.version) return;
@@ -118,16 +129,22 @@ export class LeaderMonitor {
 
   /**
    * When to respond without a ping. Pings wait behind other data, on a slow link or while this peer
-   * is not reading, and the leader must still hear from it and from its sessions.
+   * is not reading, and the leader must still hear from it and from its sessions. A touch does not
+   * wait for a slow ping either, because a short session could then not outlast a failover.
    */
   get unaskedResponseAtMs(): number {
     if (!this.acceptsProgress || !this.hasHeartbeats) return Number.POSITIVE_INFINITY;
-    return this.pingAnsweredAtMs + 1.5 * this.heartbeatMs;
+    return this.pingAnsweredAtMs + 1.5 * (this.hasTouches ? this.heartbeatMs : this.intervalMs);
+  }
+
+  /** Whether the response may be due although nothing arrives. */
+  get respondsByTimer(): boolean {
+    return this.isPaused || (this.hasTouches && this.relaxedMs > this.heartbeatMs);
   }
 
   deadlineMs(isServing: boolean): number {
     const timeoutAtMs = this.sinceMs + this.limitMs(isServing) + 1;
-    return this.isPaused ? Math.min(timeoutAtMs, this.unaskedResponseAtMs) : timeoutAtMs;
+    return this.respondsByTimer ? Math.min(timeoutAtMs, this.unaskedResponseAtMs) : timeoutAtMs;
   }
 
   /** The reason to abandon the leader, or null. */
@@ -147,6 +164,10 @@ export class LeaderMonitor {
     return `did not respond for ${Math.round(silenceMs)} ms`;
   }
 
+  private get intervalMs(): number {
+    return this.relaxedMs || this.heartbeatMs;
+  }
+
   private limitMs(isServing: boolean): number {
     const { heartbeatMs, awaitsSuccessor } = this;
     const { config, heartbeats, syncLimitMs, initLimitMs } = this.ctx;
@@ -156,6 +177,6 @@ export class LeaderMonitor {
       return Math.max(patienceMs, heartbeats.joinTimeoutMs(this.leader, this.earlyHeartbeatMs));
     }
     if (config.heartbeatMs === 0 || (heartbeatMs === 0 && !awaitsSuccessor)) return syncLimitMs;
-    return heartbeats.timeoutMs(heartbeatMs);
+    return this.isRelaxed ? syncLimitMs : heartbeats.timeoutMs(this.intervalMs);
   }
 }

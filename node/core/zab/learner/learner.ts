@@ -207,7 +207,12 @@ export class Learner {
     if (this.sync?.mode === 'diff') this.storedPercent = Math.floor(50 * this.sync.receivedShare);
     // Arriving data is progress only while this peer waits for the link, and not for its disk.
     const isIdle = this.isServing && ctx.flushPendingSinceMs === null;
-    if (!monitor.isPaused && (isIdle || this.phase === 'synchronization')) this.reportProgress();
+    if (
+      monitor.silenceMs === 0 &&
+      !monitor.isPaused &&
+      (isIdle || this.phase === 'synchronization')
+    )
+      this.reportProgress();
   }
 
   private reportProgress(): void {
@@ -220,7 +225,7 @@ export class Learner {
       this.abandonReason = this.dial.tick();
       return;
     }
-    if (this.monitor.isPaused) this.respondUnasked();
+    if (this.monitor.respondsByTimer) this.respondUnasked();
     const fault = this.monitor.check(this.isServing);
     if (fault !== null) this.abandonReason = `leader ${this.leader} ${fault}`;
   }
@@ -269,6 +274,9 @@ export class Learner {
         return this.answerPing(message.zxid);
       case 'replay':
         this.monitor.canReplay = message.isSupported;
+        return;
+      case 'relax':
+        if (this.ctx.config.isObserver) this.monitor.relaxedMs = message.intervalMs;
         return;
       case 'lag':
         return this.caughtUp(message.zxid);
