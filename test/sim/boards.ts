@@ -5,12 +5,13 @@ import type { EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
-import { generatePlan } from './plan.ts';
+import { generatePlan, type Plan } from './plan.ts';
 import { SimClient } from './world/sim-client.ts';
 
 export interface BoardsOptions {
   readonly seed?: number;
   readonly observers?: number;
+  readonly plan?: Partial<Plan>;
   /** The servers have no cluster key, so they cannot send dying gasp datagrams. */
   readonly isWithoutKey?: boolean;
   /** Each board has a host agent; the test must start `ensemble.hosts`. */
@@ -37,6 +38,7 @@ export class Boards {
         lateMaxMs: 2,
         diskLatencyMaxMs: 5,
         faults: [],
+        ...options.plan,
         remembersFaults: true,
         hasHosts: options.hasHosts === true,
       },

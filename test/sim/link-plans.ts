@@ -4,6 +4,7 @@ import { Prng } from '../../node/core/prng.ts';
 import { generateApplicationPlan } from './applications/plans.ts';
 import { addForeignDataFaults } from './foreign-data.ts';
 import { BLOCKED_PORT_LIMIT_MS, type LinkFault, PHASES } from './link-faults.ts';
+import { generateObserverPlan } from './observer-plans.ts';
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
 import { generateSelfCarePlan } from './self-care/scenarios.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
@@ -11,7 +12,7 @@ import {
   ADAPTATION_MS,
   generateSlowFault,
   needsAdaptation,
-  type SlowFault,
+  type SLOW_KINDS,
 } from './slow-faults.ts';
 import { generateSyncPlan } from './sync-plans.ts';
 
@@ -53,7 +54,7 @@ export function generateLinkPlan(
 export function generateSlowPlan(
   seed: number,
   durationMs = 30_000,
-  kind?: SlowFault['kind'],
+  kind?: (typeof SLOW_KINDS)[number],
 ): Plan {
   const prng = new Prng(seed ^ 0x510f);
   const fault = generateSlowFault(prng, kind);
@@ -73,6 +74,7 @@ export function generateSlowPlan(
  * which could form a second quorum across a partition. Two in eight have foreign data, and a few
  * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`, one
  * a `generateSlowPlan`, and three a `generateSelfCarePlan`. One in eight adds slow links and cards.
+ * One in 32 is a `generateObserverPlan`.
  */
 export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 7 === 0) return generateApplicationPlan(seed, durationMs);
@@ -80,6 +82,7 @@ export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 64 === 1) return generateSharedFaultPlan(seed);
   if (seed % 16 === 9) return generateSlowPlan(seed, durationMs);
   if (seed % 16 === 5) return generateSyncPlan(seed, durationMs);
+  if (seed % 32 === 15) return generateObserverPlan(seed, durationMs);
   if (seed % 8 === 4 || seed % 16 === 13) return generateSelfCarePlan(seed, durationMs);
   const plan = generatePlan(seed, durationMs);
   if (seed % 4 === 3) return addForeignDataFaults(plan);

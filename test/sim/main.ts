@@ -18,6 +18,7 @@ import { asVerdict, runToVerdict, type Verdict } from './campaign/verdict.ts';
 import { generateIdentityPlan } from './foreign-data.ts';
 import { generateDyingGaspPlan, generateHostAgentPlan } from './host-plans.ts';
 import { generateLinkPlan, generateSlowPlan, generateSoakPlan } from './link-plans.ts';
+import { generateObserverPlan } from './observer-plans.ts';
 import {
   generateBoardFaultPlan,
   generateCorruptionPlan,
@@ -64,6 +65,7 @@ const HELP = `usage: npm run soak -- [options]
   --words         dying gasps are forged, replayed, late, repeated or lost
   --links         silent connections, frozen leaders and duplicate servers, with time limits
   --slow          slow links or cards, on which the ensemble must keep its leader
+  --observers     all default faults with many observers, or a distant one whose uplink pauses
   --syncs         a deposed leader does not know it, and its clients call sync
   --cards         all default faults, and voters get empty SD cards
   --mqtt          every plan has a broker, subscribers and lock topics
@@ -94,6 +96,7 @@ const { values } = parseArgs({
     hosts: { type: 'boolean', default: false },
     links: { type: 'boolean', default: false },
     slow: { type: 'boolean', default: false },
+    observers: { type: 'boolean', default: false },
     syncs: { type: 'boolean', default: false },
     cards: { type: 'boolean', default: false },
     identity: { type: 'boolean', default: false },
@@ -133,6 +136,7 @@ const CAMPAIGNS = [
   ['hosts', generateHostAgentPlan],
   ['links', generateLinkPlan],
   ['slow', generateSlowPlan],
+  ['observers', generateObserverPlan],
   ['syncs', generateSyncPlan],
   ['cards', generateDataLossPlan],
   ['members', generateMembershipPlan],

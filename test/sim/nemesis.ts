@@ -153,6 +153,7 @@ export class Nemesis implements Checker {
       case 'jitter':
       case 'bandwidth':
       case 'pauses':
+      case 'uplink':
       case 'busyCards':
       case 'slowCards': {
         const heal = injectSlowFault(this.ensemble, fault, fault.forMs);

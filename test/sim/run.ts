@@ -47,7 +47,7 @@ import { createForeignCards } from './foreign-data.ts';
 import { Nemesis, SLOW } from './nemesis.ts';
 import type { Plan } from './plan.ts';
 import { CREDENTIALS } from './regions.ts';
-import { LINK_DELAY_MS_MAX, needsAdaptation } from './slow-faults.ts';
+import { delaysPackets, LINK_DELAY_MS_MAX } from './slow-faults.ts';
 import { Workload } from './workload.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
@@ -322,7 +322,7 @@ class Run {
     if (!this.plan.vanishes) return;
     // A request that a slow network has delayed still renews the session when it arrives.
     const lateMs = this.plan.faults.some(({ kind }) => kind === 'slow') ? SLOW.lateMaxMs : 0;
-    const linkMs = this.plan.faults.some(needsAdaptation) ? LINK_DELAY_MS_MAX : 0;
+    const linkMs = this.plan.faults.some(delaysPackets) ? LINK_DELAY_MS_MAX : 0;
     const endMs = this.ensemble.time.nowMs + lateMs + linkMs + idlePhaseMs(this.plan);
     await this.runUntil(endMs, () => false);
   }

@@ -9,6 +9,13 @@ export type SlowFault =
   | { readonly kind: 'bandwidth'; readonly bytesPerMs: number }
   /** The link of the current leader pauses for `pauseMs`, once in `everyMs`. */
   | { readonly kind: 'pauses'; readonly pauseMs: number; readonly everyMs: number }
+  /** The last board is far away, and its uplink pauses like that. */
+  | {
+      readonly kind: 'uplink';
+      readonly roundTripMs: number;
+      readonly pauseMs: number;
+      readonly everyMs: number;
+    }
   /** All cards stall, and recover within `spreadMs` of each other. */
   | { readonly kind: 'busyCards'; readonly spreadMs: number }
   /** All cards write at this rate. */
@@ -23,6 +30,10 @@ export const LINK_DELAY_MS_MAX = 5600;
 
 export function needsAdaptation({ kind }: { readonly kind: string }): boolean {
   return kind === 'jitter' || kind === 'pauses';
+}
+
+export function delaysPackets(fault: { readonly kind: string }): boolean {
+  return needsAdaptation(fault) || fault.kind === 'uplink';
 }
 
 export function generateSlowFault(prng: Prng, kind = prng.pick(SLOW_KINDS)): SlowFault {
@@ -46,17 +57,21 @@ export function injectSlowFault(
 ): () => void {
   const { boards, network, time, log } = ensemble;
   log.note(0, `slow: ${JSON.stringify(fault)}`);
-  if (fault.kind === 'pauses') {
+  if (fault.kind === 'pauses' || fault.kind === 'uplink') {
     let isHealed = false;
+    const distant = fault.kind === 'uplink' ? boards.at(-1) : undefined;
+    const uplink = distant && network.linkOf(distant.host);
+    if (uplink && fault.kind === 'uplink') uplink.distanceMs = fault.roundTripMs / 2;
     const pause = (): void => {
       if (isHealed) return;
-      const { leader } = ensemble;
-      if (leader !== undefined) network.linkOf(leader.host).pause(fault.pauseMs);
+      const board = distant ?? ensemble.leader;
+      if (board !== undefined) network.linkOf(board.host).pause(fault.pauseMs);
       time.at(time.nowMs + fault.everyMs, pause);
     };
     pause();
     return () => {
       isHealed = true;
+      if (uplink) uplink.distanceMs = 0;
     };
   }
   const set = (isOn: boolean): void => {

@@ -172,6 +172,8 @@ export function messageText(message: ZabMessage): string {
       return `ACTIVATE ${zxidText(message.zxid)}, leader ${message.designatedLeader}`;
     case 'timeout':
       return `TIMEOUT ${message.timeout.timeoutMs}`;
+    case 'relax':
+      return `RELAX ${message.intervalMs}`;
     case 'lag':
     case 'replay':
     case 'progress':

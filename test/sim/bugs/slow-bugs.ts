@@ -1,10 +1,11 @@
 /** Bugs that take a slow link or card for a dead one, or that tolerate it for too long. */
 import { generateSlowPlan } from '../link-plans.ts';
-import type { SlowFault } from '../slow-faults.ts';
+import { generateUplinkPlan } from '../observer-plans.ts';
+import type { SLOW_KINDS } from '../slow-faults.ts';
 import { inEpisode } from './application-bugs.ts';
 import type { Bug } from './bug.ts';
 
-function only(kind: SlowFault['kind']): Pick<Bug, 'narrow' | 'seedsMax'> {
+function only(kind: (typeof SLOW_KINDS)[number]): Pick<Bug, 'narrow' | 'seedsMax'> {
   return { seedsMax: 5, narrow: ({ seed }) => generateSlowPlan(seed, 30_000, kind) };
 }
 
@@ -24,6 +25,15 @@ export const SLOW_BUGS: readonly Bug[] = [
     from: 'suspect !== undefined && suspect.boot === boot',
     to: 'false',
     ...only('pauses'),
+  },
+  {
+    name: 'observer-never-relaxed',
+    description: 'an observer stops serving whenever its uplink pauses',
+    file: 'core/zab/learner/leader-monitor',
+    from: 'this.isRelaxed ? syncLimitMs',
+    to: 'false ? syncLimitMs',
+    seedsMax: 10,
+    narrow: ({ seed }) => generateUplinkPlan(seed, 30_000),
   },
   {
     name: 'leader-resigns-for-nobody',

@@ -23,7 +23,7 @@ export class StaysServing implements Checker {
     const { faults, lateOneIn, tickTimeMs } = scene.plan;
     const [fault, other] = faults;
     if (fault === undefined || other !== undefined || lateOneIn > 0 || tickTimeMs < 2000) return;
-    if (!SLOW_KINDS.some((kind) => kind === fault.kind)) return;
+    if (![...SLOW_KINDS, 'uplink'].includes(fault.kind)) return;
     this.needsAll = !needsAdaptation(fault);
     if (fault.kind === 'pauses' && fault.pauseMs > CAP_MS) this.outageMsMax = fault.pauseMs;
     this.fromMs = fault.atMs + (this.needsAll ? 0 : ADAPTATION_MS);

@@ -84,7 +84,7 @@ function generateDiskFaults(prng: Prng, boards: number, durationMs: number): Tim
   return faults;
 }
 
-function addVoters(plan: Plan, prng: Prng): Plan {
+export function addVoters(plan: Plan, prng: Prng): Plan {
   const boards = plan.participants + plan.observers;
   const sid = (): number => 1 + prng.below(boards);
   const voters: VotersSetup = {

@@ -1,6 +1,7 @@
 /** One machine's slow link. As on Wi-Fi, a packet that finds others waiting leaves with them. */
 import type { Prng } from '../../../node/core/prng.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 /** With a median of 45 ms, round trips have a median of 140 ms and a p99 of 1.4 s. */
 const SIGMA = 1.2;
@@ -9,6 +10,10 @@ const STEPS = 2 ** 24;
 
 export class SimLink {
   medianMs = 0;
+  /** A constant one-way delay, as on the uplink of a distant site. */
+  distanceMs = 0;
+  /** These are at the same site, so they reach the machine without this link. */
+  readonly localHosts = new Set<SimMachine | undefined>();
   /** For each connection. */
   bytesPerMs = Number.POSITIVE_INFINITY;
   private readonly time: Timeline;
@@ -27,7 +32,8 @@ export class SimLink {
   }
 
   /** When a packet that reaches this link at `atMs` has passed it. */
-  pass(direction: 'in' | 'out', atMs: number): number {
+  pass(direction: 'in' | 'out', reachedMs: number): number {
+    const atMs = reachedMs + this.distanceMs;
     const waits = this.waits[direction].filter(([, toMs]) => toMs > this.time.nowMs);
     this.waits[direction] = waits;
     const wait = waits.find(([fromMs, toMs]) => fromMs <= atMs && atMs < toMs);

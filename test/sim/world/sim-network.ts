@@ -57,6 +57,10 @@ export class SimNetwork {
   settings: NetworkSettings;
   /** Called whenever a process sends or dials, but not when it closes a connection. */
   onSent: ((host: SimMachine, process: number) => void) | null = null;
+  /** Called for each write, and each accepted connection. */
+  onTraffic:
+    | ((from: SimMachine, to: SimMachine | undefined, bytes: number | 'connection') => void)
+    | null = null;
   /** Returns the extra delay of each copy of a datagram to deliver. */
   delaysOf: ((datagram: Datagram) => readonly number[]) | null = null;
   private readonly time: VirtualTime;
@@ -82,7 +86,10 @@ export class SimNetwork {
     splitAt: (length) => (length > 1 && this.prng.oneIn(16) ? 1 + this.prng.below(length - 1) : 0),
     dropsInFlight: (isPeerConnecting) =>
       this.prng.oneIn(2) && (this.resetsHandshakes || !isPeerConnecting),
-    sent: (host, process) => this.onSent?.(host, process),
+    sent: (host, process, to, bytes) => {
+      this.onSent?.(host, process);
+      this.onTraffic?.(host, to, bytes);
+    },
   };
 
   constructor(time: VirtualTime, prng: Prng, settings: NetworkSettings) {
@@ -255,6 +262,7 @@ export class SimNetwork {
   }
 
   private accept(socket: SimSocket, server: SimServer, port: number): void {
+    this.onTraffic?.(socket.host, server.host, 'connection');
     const accepted = server.newSocket(this.wire);
     this.sockets.add(accepted);
     this.nextPort = this.nextPort >= 65_535 ? EPHEMERAL_PORT_MIN : this.nextPort + 1;
@@ -300,6 +308,8 @@ export class SimNetwork {
 
   private delayMs(from?: SimMachine, to?: SimMachine): number {
     if (this.links.size === 0) return this.switchDelayMs();
+    if (this.links.get(from)?.localHosts.has(to) || this.links.get(to)?.localHosts.has(from))
+      return this.switchDelayMs();
     const { nowMs } = this.time;
     const sentMs = this.links.get(from)?.pass('out', nowMs) ?? nowMs;
     return (this.links.get(to)?.pass('in', sentMs) ?? sentMs) - nowMs + this.switchDelayMs();

@@ -26,7 +26,7 @@ export interface Wire {
   /** Whether destroying a socket loses its in-flight data. */
   dropsInFlight(isPeerConnecting: boolean): boolean;
   /** A process on the host has handed bytes to its kernel. */
-  sent(host: SimMachine, process: number): void;
+  sent(host: SimMachine, process: number, to: SimMachine | undefined, bytes: number): void;
 }
 
 type Segment = { readonly bytes: Buffer } | { readonly isEnd: true };
@@ -96,7 +96,7 @@ export class SimSocket extends EventEmitter implements Socket {
       this.corked.push({ bytes, done });
       return true;
     }
-    this.wire.sent(this.host, this.process);
+    this.wire.sent(this.host, this.process, this.peer?.host, bytes.length);
     // The writer may reuse its buffer.
     this.pending.push({ bytes: Buffer.from(bytes), done });
     this.pendingBytes += bytes.length;
