@@ -1,7 +1,9 @@
 /** Sends one HTTP request to a device, on a new connection. */
 import process from 'node:process';
+import { errorCode } from '../../node/core/system-error.ts';
 import { withResolver } from '../../node/names/resolver.ts';
 import { describeError } from './device-response.ts';
+import { followRedirect } from './https-redirect.ts';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
 
@@ -12,6 +14,8 @@ const BUSY_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 const BUSY_BACKOFF_MS = 1000;
 /** Shelly's firmware 2.0 throttles for two seconds at a time. */
 const BUSY_RETRIES = 5;
+/** Matches Node's error codes for a certificate that fails verification. */
+const CERTIFICATE_CODE = /CERT|LEAF_SIGNATURE/;
 const CHECK_STATE_HINT = 'check whether it switched, and ';
 
 export interface RelayHttpRequest {
@@ -21,12 +25,17 @@ export interface RelayHttpRequest {
   readonly body?: string;
   /** The request switches the relay, so without a response the relay's state is unknown. */
   readonly isSwitch: boolean;
+  readonly referer?: string;
+  /** What to do if the device closes the connection without a response. */
+  readonly hangUpRemedy?: string;
 }
 
 interface HttpResponse {
   readonly status: number;
   /** The `WWW-Authenticate` header. */
   readonly challenge: string | undefined;
+  /** The target of a redirect. */
+  readonly location: string | undefined;
   readonly text: string;
 }
 
@@ -80,22 +89,37 @@ async function sendWithAuth(
   return retry;
 }
 
+/** Follows a redirect to HTTPS, which new Shelly devices enforce, with the same request. */
 async function send(
   device: NetworkDevice,
   request: RelayHttpRequest,
   authorization: string | undefined,
 ): Promise<HttpResponse> {
-  try {
-    return await exchange(device, request, authorization);
-  } catch (error) {
-    const remedy = `${request.isSwitch ? CHECK_STATE_HINT : ''}check its address and Wi-Fi`;
-    throw new RelayError(`${device.url} does not respond (${describeError(error)}); ${remedy}`);
+  for (let { url } = device; ; ) {
+    const response = await exchange(device, url, request, authorization).catch((error: unknown) => {
+      throw new RelayError(`${url} ${explainFailure(error, request)}`);
+    });
+    if (response.location === undefined) return response;
+    url = followRedirect(url, response.location);
   }
 }
 
+function explainFailure(error: unknown, { isSwitch, hangUpRemedy }: RelayHttpRequest): string {
+  const [code, reason] = [errorCode(error), describeError(error)];
+  if (CERTIFICATE_CODE.test(code)) {
+    const remedy = "for a device with its maker's certificate, set url=http://…";
+    return `has a certificate that is not trusted (${reason}); ${remedy}`;
+  }
+  const hint = isSwitch ? CHECK_STATE_HINT : '';
+  return code === 'ECONNRESET' && hangUpRemedy !== undefined
+    ? `closed the connection without a response; ${hint}${hangUpRemedy}`
+    : `does not respond (${reason}); ${hint}check its address and Wi-Fi`;
+}
+
 function exchange(
-  { url, timers }: NetworkDevice,
-  { path, body }: RelayHttpRequest,
+  { url: configuredUrl, timers }: NetworkDevice,
+  url: string,
+  { path, body, referer }: RelayHttpRequest,
   authorization: string | undefined,
 ): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
@@ -104,8 +128,11 @@ function exchange(
       headers: {
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         ...(authorization === undefined ? {} : { authorization }),
+        ...(referer === undefined ? {} : { referer }),
       },
       agent: false,
+      // Shelly's CA is private. Unverified HTTPS is no weaker than the HTTP that was configured.
+      ...(url === configuredUrl ? {} : { rejectUnauthorized: false }),
     };
     // Loaded on demand: the two modules take 2 MB, and most host agents never switch over HTTP.
     const { request } = url.startsWith('https:')
@@ -122,7 +149,8 @@ function exchange(
       response.on('error', reject);
       response.on('end', () => {
         const { statusCode: status = 0, headers } = response;
-        resolve({ status, challenge: headers['www-authenticate'], text });
+        const location = status >= 300 && status < 400 ? headers.location : undefined;
+        resolve({ status, challenge: headers['www-authenticate'], location, text });
       });
     });
     const cancel = timers.after(TIMEOUT_MS, () => {

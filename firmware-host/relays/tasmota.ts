@@ -13,6 +13,7 @@ import { RelayError } from './relay.ts';
 
 /** The `PowerOnState` in which the device ignores all switch commands. */
 const ALWAYS_ON = 4;
+const API_REMEDY = 'turn its HTTP API on with SetOption128 1, or put its IP address in url=…';
 
 export function createTasmotaOutput(device: NetworkDevice, relay: number): RelayOutput {
   const address = deviceAddress(device);
@@ -90,7 +91,10 @@ async function sendRequest<Reply>(
   });
   // Tasmota does not decode + as a space.
   const path = `/cm?${query.toString().replaceAll('+', '%20')}`;
-  const json = await requestOverHttp(device, { path, isSwitch });
+  // With SetOption128 0, the default since 15.5, Tasmota hangs up unless the referer is its own
+  // address or host name. That check keeps web pages from switching it, so it can stay on.
+  const referer = `http://${new URL(device.url).host}/`;
+  const json = await requestOverHttp(device, { path, isSwitch, referer, hangUpRemedy: API_REMEDY });
   const response = parseResponse(json);
   if (response !== undefined) return response;
   const excerpt = sanitize(JSON.stringify(json));

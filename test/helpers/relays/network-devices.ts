@@ -1,6 +1,7 @@
 /** Fake Tasmota and Shelly devices that follow their documentation, over MQTT and HTTP. */
 import { createHash } from 'node:crypto';
 import http from 'node:http';
+import https from 'node:https';
 import mqtt, { type MqttClient } from 'mqtt';
 import { claimPorts } from '../net/ports.ts';
 import { type RelayDevice, TimedOutput } from './relay-device.ts';
@@ -10,6 +11,11 @@ const TOPIC = 'plug4';
 /** The common part of the devices: an output, and a broker connection or HTTP server. */
 abstract class NetworkDevice implements RelayDevice {
   readonly output = new TimedOutput();
+  /** Serves HTTPS with this key and certificate. */
+  tls: { readonly key: string; readonly cert: string } | undefined;
+  /** Answers every HTTP request with this redirect. */
+  redirect: { readonly status: number; readonly location: string } | undefined;
+  requestCount = 0;
   private client: MqttClient | undefined;
   private server: http.Server | undefined;
   private port = 0;
@@ -29,7 +35,7 @@ abstract class NetworkDevice implements RelayDevice {
   }
 
   get url(): string {
-    return this.broker ?? `http://127.0.0.1:${this.port}`;
+    return this.broker ?? `${this.tls ? 'https' : 'http'}://127.0.0.1:${this.port}`;
   }
 
   get topic(): string | undefined {
@@ -38,7 +44,8 @@ abstract class NetworkDevice implements RelayDevice {
 
   async reconnect(): Promise<void> {
     if (this.broker === undefined) {
-      const server = http.createServer((request, response) => void this.serve(request, response));
+      const server = this.tls ? https.createServer(this.tls) : http.createServer();
+      server.on('request', (request, response) => void this.serve(request, response));
       this.server = server;
       if (this.port === 0) [this.port = 0] = await claimPorts(1);
       await new Promise<void>((resolve) => server.listen(this.port, '127.0.0.1', resolve));
@@ -78,12 +85,17 @@ abstract class NetworkDevice implements RelayDevice {
   protected readonly retained: readonly [string, string][] = [];
   /** Returns the responses to a message, with their topics. */
   protected abstract handleMessage(topic: string, payload: string): [string, string][];
-  protected abstract respond(request: http.IncomingMessage, body: string): HttpReply;
+  /** Null closes the connection without a response. */
+  protected abstract respond(request: http.IncomingMessage, body: string): HttpReply | null;
 
   private async serve(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     let body = '';
     for await (const chunk of request) body += String(chunk);
-    const { status = 200, challenge, json } = this.respond(request, body);
+    this.requestCount += 1;
+    const reply: HttpReply | null = this.redirect ?? this.respond(request, body);
+    if (reply === null) return void request.socket.end();
+    const { status = 200, challenge, location, json } = reply;
+    if (location !== undefined) response.setHeader('location', location);
     if (challenge !== undefined) response.setHeader('www-authenticate', challenge);
     response.writeHead(status).end(json === undefined ? '' : JSON.stringify(json));
   }
@@ -92,6 +104,7 @@ abstract class NetworkDevice implements RelayDevice {
 interface HttpReply {
   readonly status?: number;
   readonly challenge?: string;
+  readonly location?: string;
   readonly json?: unknown;
 }
 
@@ -103,6 +116,9 @@ export class Tasmota extends NetworkDevice {
   ];
   /** Simulates a Tasmota version before 13.4. */
   isLegacyVersion = false;
+  /** `SetOption128`. While it is off, the `Referer` must name the device. */
+  isApiOn = false;
+  ownAddress = '127.0.0.1';
   readonly status = { PowerLock: '0', PowerOnState: 1 };
   password: string | undefined;
 
@@ -116,9 +132,10 @@ export class Tasmota extends NetworkDevice {
     ];
   }
 
-  protected respond(request: http.IncomingMessage): HttpReply {
+  protected respond(request: http.IncomingMessage): HttpReply | null {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://device');
     if (pathname !== '/cm') return { status: 404 };
+    if (!this.isApiOn && request.headers.referer?.indexOf(this.ownAddress) !== 7) return null;
     if (this.password !== undefined && searchParams.get('password') !== this.password) {
       return { json: { WARNING: 'Need user=<username>&password=<password>' } };
     }
