@@ -1,12 +1,12 @@
 /** Creates the relay driver for a `picket.power.N` line. */
-import type { PowerSwitchConfig } from '../../node/config/keys/power-line.ts';
+import type { Contact, PowerSwitchConfig } from '../../node/config/keys/power-line.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { SupervisorLink } from '../serial/supervisor-link.ts';
 import { createDevantechOutput } from './devantech.ts';
 import { createLcusOutput } from './lcus.ts';
 import { createNetworkDevice } from './network-device.ts';
 import { createNumatoOutput } from './numato.ts';
-import { createRelay } from './output.ts';
+import { createRelay, type RelayOutput } from './output.ts';
 import { type Relay, RelayError } from './relay.ts';
 import { createShellyOutput } from './shelly.ts';
 import { createShelly1Output } from './shelly-1.ts';
@@ -34,12 +34,17 @@ export async function openRelay(line: PowerSwitchConfig, context: RelayContext):
       return createRelay(createDevantechOutput(line.port, line.relay, timers), line.contact);
     case 'tasmota': {
       const device = createNetworkDevice(line.access, timers);
-      return createRelay(createTasmotaOutput(device, line.relay), line.contact);
+      return createPlug(createTasmotaOutput(device, line.relay), line.contact);
     }
     case 'shelly': {
       const device = createNetworkDevice(line.access, timers);
       const output = line.generation === 1 ? createShelly1Output : createShellyOutput;
-      return createRelay(output(device, line.relay), line.contact);
+      return createPlug(output(device, line.relay), line.contact);
     }
   }
+}
+
+/** A plug has no normally closed contact. A network device with one is a relay in the 5 V line. */
+function createPlug(output: RelayOutput, contact: Contact): Relay {
+  return { ...createRelay(output, contact), isMains: contact === 'no' };
 }

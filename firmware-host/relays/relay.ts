@@ -11,6 +11,8 @@ export interface Relay {
   readonly name: string;
   /** Whether the device restores power by itself after the time given to `off`. */
   readonly hasTimer: boolean;
+  /** It switches the input of the board's power supply, which takes time to discharge. */
+  readonly isMains?: boolean;
   /** Null if the device cannot report its state. Rejects with a RelayError on a timeout. */
   isOn(): Promise<boolean | null>;
   /** Rejects with a RelayError if the device responds but would refuse `off`. Does not switch. */

@@ -265,7 +265,7 @@ function addPowerOptions(command: Command): Command {
     .argument('[board]', 'host name or server id')
     .option(
       '--for <time>',
-      'how long the power stays off, such as 30s, 10m or 2h (default: 10m; cycle: 5s)',
+      'how long the power stays off, such as 30s, 10m or 2h (default: 10m; cycle: 5s, plugs 1m)',
       durationParser(OFF_MS_MIN, OFF_MS_MAX),
     )
     .option('--now', 'cut the power without shutting down the board first', false)

@@ -9,6 +9,7 @@ import type { HostContext } from '../component.ts';
 import { denialReason, type PowerRequester } from './authorization.ts';
 import { cancelHint, PowerJob } from './job.ts';
 import {
+  DISCHARGE_MS,
   OFF_MS_MAX,
   OFF_MS_MIN,
   outcome,
@@ -31,6 +32,8 @@ export class PowerDispatcher {
   private readonly log: Log;
   /** Only one board is switched at a time. */
   private running: { readonly job: PowerJob; readonly result: Promise<PowerOutcome> } | null = null;
+  /** For each board, how long its last cut must last before `on` may end it. */
+  private readonly dischargeTimesMs = new Map<number, number>();
 
   constructor(context: HostContext, power: SwitchContext) {
     this.context = context;
@@ -178,8 +181,14 @@ export class PowerDispatcher {
 
   private async switch(job: PowerJob): Promise<PowerOutcome> {
     const { command } = job;
-    const { sid, deed: action, forMs } = command;
-    if (action === 'on') return await switchOn(sid, this.power, job);
+    const { sid, deed: action } = command;
+    if (action === 'on') {
+      return (await this.awaitDischarge(job)) ?? (await switchOn(sid, this.power, job));
+    }
+    const { isMains } = await this.power.relays.open(sid);
+    // Also with --now, which is how a board that has halted is restarted.
+    const forMs = isMains && command.isDefaultTime ? DISCHARGE_MS : command.forMs;
+    this.dischargeTimesMs.set(sid, isMains && !command.isNow ? Math.min(forMs, DISCHARGE_MS) : 0);
     if (action === 'off') return await switchOff(command, this.power, job);
     const fallbackOffMs = Math.min(forMs + CYCLE_MARGIN_MS, OFF_MS_MAX);
     const { timeouts, scheduler } = this.power;
@@ -199,6 +208,21 @@ export class PowerDispatcher {
     await job.withProgress(`board ${sid} is off. ${cancelHint(sid)}`, () => job.sleep(remainingMs));
     if (job.isCanceled) return outcome('failed', `Canceled by another command for board ${sid}.`);
     return await switchOn(sid, this.power, job);
+  }
+
+  /** A board that was shut down starts only if its supply has discharged. Null to continue. */
+  private async awaitDischarge(job: PowerJob): Promise<PowerOutcome | null> {
+    const { sid } = job.command;
+    const offForMs = this.power.scheduler.remainingTime(sid)?.offForMs ?? Infinity;
+    const remainingMs = (this.dischargeTimesMs.get(sid) ?? 0) - offForMs;
+    if (remainingMs <= 0) return null;
+    job.report(
+      `Waiting ${formatDuration(remainingMs)} for the supply of board ${sid} to discharge.`,
+    );
+    await job.sleep(remainingMs);
+    return job.isCanceled
+      ? outcome('failed', `Canceled by another command for board ${sid}.`)
+      : null;
   }
 
   private async status(requester: PowerRequester): Promise<PowerOutcome> {
@@ -275,7 +299,9 @@ async function awaitStart(sid: number, power: SwitchContext, job: PowerJob): Pro
     if (clock.nowMs() > deadlineMs) {
       const symptom = isResponding ? 'its server has no leader yet' : 'its server does not respond';
       const timeoutText = `after ${formatDuration(timeouts.startMsMax)} ${symptom}`;
-      return outcome('failed', `The relay reports that board ${sid} is on, but ${timeoutText}.`);
+      const text = `The relay reports that board ${sid} is on, but ${timeoutText}.`;
+      const hint = ` If it has stayed halted, run \`picket power cycle ${sid} --now --for 5m\`.`;
+      return outcome('failed', isResponding ? text : text + hint);
     }
     if (job.isCanceled) {
       return outcome('failed', `Canceled by another command before server ${sid} started.`);

@@ -15,6 +15,11 @@ export type PowerAction = (typeof POWER_ACTIONS)[number];
 export const OFF_MS_MAX = 24 * 3_600_000;
 /** The shortest off time. After a shorter cut, a board might not restart. */
 export const OFF_MS_MIN = 5000;
+/**
+ * How long a supply may keep a halted board powered without mains. An estimate: its capacitors hold
+ * about 2.5 J, and it draws about 50 mW together with a Pi 5 that has `POWER_OFF_ON_HALT=1`.
+ */
+export const DISCHARGE_MS = 60_000;
 
 export interface PowerCommand {
   /** The action. The field name is part of the wire format. */
@@ -23,6 +28,11 @@ export interface PowerCommand {
   readonly sid: number;
   /** How long the power stays off. */
   readonly forMs: number;
+  /**
+   * A `cycle` without `--for`: the agent that knows the relay may extend `forMs`. Versions before
+   * 0.7.0 ignore the field.
+   */
+  readonly isDefaultTime?: boolean;
   /** `--now`: cuts the power without a shutdown. */
   readonly isNow: boolean;
   /** `--anyway`: the confirmation number from an earlier `needed` outcome, which it overrides. */
@@ -136,7 +146,9 @@ export function decodePowerCommand(fields: Fields): PowerCommand | null {
     return null;
   const cutsPower = action === 'off' || action === 'cycle';
   if (cutsPower && forMs < OFF_MS_MIN) return null;
-  const command = { deed: action, sid, forMs, isNow, anyway: integerOf(fields.get('anyway')) };
+  const anyway = integerOf(fields.get('anyway'));
+  const time = fields.get('isDefaultTime') === true ? { forMs, isDefaultTime: true } : { forMs };
+  const command = { deed: action, sid, ...time, isNow, anyway };
   const id = integerOf(fields.get('id'));
   return id === null ? command : { ...command, id };
 }

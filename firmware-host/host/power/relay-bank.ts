@@ -59,13 +59,8 @@ export class RelayBank {
     await Promise.all([...this.opened.keys()].map((sid) => this.closeRelay(sid)));
   }
 
-  private async closeRelay(sid: number): Promise<void> {
-    const relay = this.opened.get(sid)?.relay;
-    this.opened.delete(sid);
-    await relay?.then((it) => it.close()).catch(() => undefined);
-  }
-
-  private open(sid: number): Promise<Relay> {
+  /** Unlike `query`, this does not contact the device. */
+  open(sid: number): Promise<Relay> {
     const isCut = this.rules?.isCut(sid) === true;
     const problem = isCut ? null : (this.rules?.findProblem(sid) ?? null);
     if (problem !== null) return Promise.reject(new RelayError(problem));
@@ -81,5 +76,11 @@ export class RelayBank {
     this.opened.set(sid, { opener, relay });
     relay.catch(() => this.opened.delete(sid));
     return relay;
+  }
+
+  private async closeRelay(sid: number): Promise<void> {
+    const relay = this.opened.get(sid)?.relay;
+    this.opened.delete(sid);
+    await relay?.then((it) => it.close()).catch(() => undefined);
   }
 }

@@ -136,6 +136,7 @@ function buildCommand(
     deed: action,
     sid: board.sid,
     forMs: options.for ?? (action === 'off' ? OFF_MS_DEFAULT : CYCLE_MS_DEFAULT),
+    isDefaultTime: action === 'cycle' && options.for === undefined,
     isNow: options.now,
     anyway: options.anyway ?? null,
   };
@@ -189,11 +190,12 @@ interface Invocation {
 
 /** Builds the command line that overrides a refusal, with the confirmation number. */
 export function formatOverrideCommand(
-  { deed: action, sid, forMs, isNow }: PowerCommand,
+  { deed: action, sid, forMs, isDefaultTime, isNow }: PowerCommand,
   number: number,
   { configFile, isSudo }: Invocation,
 ): string {
-  const args = [picket('power', isSudo), action, sid, `--for ${forMs / 1000}s`];
+  const args = [picket('power', isSudo), action, sid];
+  if (!isDefaultTime) args.push(`--for ${forMs / 1000}s`);
   if (isNow) args.push('--now');
   if (configFile !== undefined) args.push(`--config ${shellQuote(configFile)}`);
   return `${args.join(' ')} --anyway ${number}`;

@@ -167,6 +167,20 @@ describe('picket power', () => {
     assert.equal(relay.commands.at(-1), 'on');
   });
 
+  it('asks a mains plug on another board for a longer cycle, unless --for is given', async () => {
+    const [relaySid, entrySid, targetSid] = await findRoles();
+    const off = (forMs: number) => Promise.reject(new Error(`no cut for ${forMs} ms`));
+    const relay = Object.assign(createRelay(targetSid), { isMains: true, off });
+    await boards.startHost(relaySid, { relays: new Map([[targetSid, relay]]) });
+    await boards.startHost(entrySid);
+    const cycle = async (options: object) =>
+      (await boards.power(entrySid, 'cycle', targetSid, { ...NOW, ...options })).output;
+    // The relay's own timer is a fallback, and gets another minute.
+    assert.match(await cycle({}), /no cut for 120000 ms/);
+    assert.match(await cycle({ for: 5000 }), /no cut for 65000 ms/);
+    assert.equal((await boards.power(entrySid, 'on', targetSid)).code, 0);
+  });
+
   it('refuses to switch off a needed board without the confirmation number', async () => {
     const [killedSid, entrySid, targetSid] = await findRoles();
     const relay = createRelay(targetSid, { reportsState: false });

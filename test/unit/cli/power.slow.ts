@@ -89,6 +89,11 @@ describe('picket power', () => {
       sudoText,
       "sudo picket power off 2 --for 600s --now --config '/my files/a' --anyway 6881",
     );
+    const cycle = { ...createCommand('cycle', 2), forMs: 5000, isDefaultTime: true };
+    assert.equal(
+      formatOverrideCommand(cycle, 6881, { configFile: undefined, isSudo: false }),
+      'picket power cycle 2 --anyway 6881',
+    );
     assert.equal(isUnderSudo(0, { SUDO_USER: 'pi' }), true);
     assert.equal(isUnderSudo(0, {}), false);
     assert.equal(isUnderSudo(1000, { SUDO_USER: 'pi' }), false);

@@ -19,6 +19,8 @@ function decode(fields: object): object | null {
 describe('a power command', () => {
   it('decodes unchanged', () => {
     assert.deepEqual(decode(OFF), OFF);
+    const cycle = { ...OFF, deed: 'cycle', isDefaultTime: true };
+    assert.deepEqual(decode(cycle), cycle);
     assert.deepEqual(decode(createCommand('status')), createCommand('status'));
     assert.deepEqual(decode(createCommand('on', 0)), createCommand('on', 0));
   });

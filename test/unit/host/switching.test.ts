@@ -32,6 +32,7 @@ const BOOT_MS = 1000;
 const DETECTION_MS = 10_000;
 const STEP_MS = 50;
 const CYCLE_NOW = { forMs: 5000, isNow: true };
+const DEFAULT_CYCLE = { forMs: 5000, isDefaultTime: true };
 const KEY = Buffer.from('the key of these boards');
 
 /** Simulates board 2 and its relay. */
@@ -46,14 +47,18 @@ class SwitchedBoard {
   /** The relay refuses to cut the power until then. */
   refusesUntilMs = 0;
   broker: string | null = null;
+  /** Its supply keeps it halted through a cut that is shorter than this. */
+  private readonly bridgesMs: number;
   private hasPower = true;
   private bootedMs = 0;
   /** When the other servers notice the outage, unless the board is back by then. */
   private detectedAtMs = 0;
   private readonly isInverted: boolean;
 
-  constructor(isInverted = false) {
+  constructor(isInverted = false, isMains = false) {
     this.isInverted = isInverted;
+    this.bridgesMs = isMains ? 45_000 : 0;
+    this.relay = { ...this.relay, isMains };
   }
 
   readonly relay: Relay = {
@@ -72,6 +77,7 @@ class SwitchedBoard {
   setPower(hasPower: boolean): void {
     if (hasPower === this.hasPower) return;
     this.hasPower = hasPower;
+    if (this.shutDownMs !== null && this.bridgesMs > (hasPower ? this.lastCutMs : 0)) return;
     if (!hasPower) this.detectedAtMs = this.clock.nowMs() + DETECTION_MS;
     else this.bootedMs = this.clock.nowMs() + BOOT_MS;
     if (hasPower) this.incarnation += 1;
@@ -85,6 +91,12 @@ class SwitchedBoard {
 
   get commands(): string[] {
     return this.switches.map(([, state]) => state);
+  }
+
+  /** How long the last completed cut took. */
+  get lastCutMs(): number {
+    const [[cutMs = 0] = [], [restoredMs = 0] = []] = this.switches.slice(-2);
+    return restoredMs - cutMs;
   }
 
   probe(): BoardProbeResult {
@@ -218,6 +230,42 @@ describe('switching a board', () => {
       restoredMs - cutMs >= 5000 && restoredMs - cutMs < 5500,
       `off for ${restoredMs - cutMs} ms`,
     );
+  });
+
+  it('by default, cycles a mains plug until its supply has discharged', async () => {
+    for (const [isMains, isNow, seconds] of [
+      [true, false, 60],
+      [true, true, 60],
+      [false, false, 5],
+    ] as const) {
+      const board = new SwitchedBoard(false, isMains);
+      if (isNow) board.shutDownMs = 0;
+      const cycle = start(createDispatcher(board), board, 'cycle', { ...DEFAULT_CYCLE, isNow });
+      assert.equal((await cycle.end()).end, 'done');
+      assert.deepEqual([board.incarnation, Math.floor(board.lastCutMs / 1000)], [2, seconds]);
+    }
+  });
+
+  it('obeys --for on a mains plug, and names a longer cut if the board stays halted', async () => {
+    const board = new SwitchedBoard(false, true);
+    const dispatcher = createDispatcher(board);
+    const { text } = await start(dispatcher, board, 'cycle', { forMs: 5000 }).end();
+    assert.match(text, /stayed halted, run `picket power cycle 2 --now --for 5m`/);
+    assert.ok(board.lastCutMs < 6000);
+    const cycle = start(dispatcher, board, 'cycle', { forMs: 300_000, isNow: true });
+    await advance(board, 10_000);
+    await cycle.end();
+    assert.equal(board.incarnation, 2);
+  });
+
+  it('delays `on` until the supply has discharged, if the board was shut down', async () => {
+    for (const isNow of [false, true]) {
+      const board = new SwitchedBoard(false, true);
+      const dispatcher = createDispatcher(board);
+      await start(dispatcher, board, 'off', { isNow }).end();
+      assert.equal((await start(dispatcher, board, 'on').end()).end, 'done');
+      assert.deepEqual([board.isUp, board.lastCutMs >= 60_000], [true, !isNow]);
+    }
   });
 
   it('retries the cut of a halted board', async () => {
