@@ -6,13 +6,17 @@ import { errorMessage } from '../../../node/core/system-error.ts';
 import { fieldsOf } from '../../../node/formats/json.ts';
 import { ProcessTree, SHELL } from '../../../node/net/local/process-tree.ts';
 import type { HostContext } from '../component.ts';
+import { LOGIND_COMMAND, lacksLogind } from './logind.ts';
 import { outcome, type PowerOutcome } from './protocol.ts';
 
 const TIMEOUT_MS = 30_000;
 /** The service name is the one in docs/hardware/host-agent.md. */
 const START_HINT = 'start it on that board, for example with `sudo systemctl start picket`';
 
-export async function shutDown({ config, log, server }: HostContext): Promise<PowerOutcome> {
+export async function shutDown(
+  { config, log, server }: HostContext,
+  root = '/',
+): Promise<PowerOutcome> {
   const { sid, host } = config;
   if (host.poweroff.length === 0) {
     const remedy = 'set picket.host.poweroff to a shutdown command';
@@ -36,7 +40,9 @@ export async function shutDown({ config, log, server }: HostContext): Promise<Po
       ? 'Its server is restarting.'
       : `Its server has stopped: ${START_HINT}.`;
     log.error(`cannot shut down the board: ${reason}. ${serverState}`);
-    const remedy = "allow the host agent's user to run it";
+    const remedy = lacksLogind(host.poweroff, root)
+      ? `systemd-logind is masked there, so run \`${LOGIND_COMMAND}\``
+      : "allow the host agent's user to run it";
     const text = `Board ${sid} cannot shut down: ${command} failed (${reason}); ${remedy}.`;
     return outcome('failed', `${text} ${serverState}`);
   }

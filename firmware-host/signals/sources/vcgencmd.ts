@@ -14,6 +14,8 @@ export const VCGENCMD_INTERVAL_MS = 10_000;
 
 export const NO_RESPONSE = unknown('vcgencmd does not respond');
 const NO_PROGRAM = unsupported('vcgencmd is not installed: apt-get install raspi-utils');
+/** vcgencmd prints this on stdout, not on stderr. */
+const DEVICE_ERROR = /^Can't open device file: (\S+)/m;
 
 /** Resolves to the output, or to a reading that explains the failure. */
 export type Vcgencmd = (...args: readonly string[]) => Promise<string | Reading>;
@@ -25,7 +27,12 @@ export function createVcgencmd(run: RunProgram | undefined): Vcgencmd | Unsuppor
     try {
       return await run('vcgencmd', args);
     } catch (error) {
-      return errorCode(error) === 'ENOENT' ? NO_PROGRAM : NO_RESPONSE;
+      if (errorCode(error) === 'ENOENT') return NO_PROGRAM;
+      const output = error instanceof Error && 'stdout' in error ? String(error.stdout) : '';
+      const device = DEVICE_ERROR.exec(output)?.[1];
+      if (device === undefined) return NO_RESPONSE;
+      const causes = 'the group video needs access, or the kernel lacks it';
+      return unknown(`vcgencmd cannot open ${device}: ${causes}`);
     }
   };
 }

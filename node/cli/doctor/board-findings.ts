@@ -12,6 +12,7 @@ import type { RunProgram } from '../../../firmware-host/signals/sources/vcgencmd
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { fieldOf } from '../../formats/json.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import { RunDirectoryFaultStore } from '../../runtime/board/fault-store.ts';
 import { type BoardInspection, inspectBoard } from '../board/board-inspection.ts';
@@ -57,7 +58,9 @@ export async function examineBoard(config: PeerConfig | undefined): Promise<Boar
       sources.set(source, { source, output: output.trim() });
       return output;
     } catch (error) {
-      const reason = errorCode(error) === 'ENOENT' ? 'not installed' : errorMessage(error).trim();
+      // vcgencmd prints its errors on stdout.
+      const message = `${errorMessage(error)}${fieldOf(error, 'stdout') ?? ''}`.trim();
+      const reason = errorCode(error) === 'ENOENT' ? 'not installed' : message;
       sources.set(source, { source, output: null, error: reason });
       throw error;
     }

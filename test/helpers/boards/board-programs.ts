@@ -71,6 +71,15 @@ export class BoardPrograms {
     this.put('hangs', '');
   }
 
+  /** Makes `vcgencmd` fail to open its device, which it reports on stdout. */
+  denyDevice(): void {
+    this.writeProgram('vcgencmd', [
+      `echo "Can't open device file: /dev/vcio_gencmd"`,
+      `echo 'Try creating a device file with: sudo mknod /dev/vcio_gencmd c 100 0'`,
+      'exit 255',
+    ]);
+  }
+
   /** The pid of the last vcgencmd that hung. */
   get hungPid(): number {
     return Number(fs.readFileSync(path.join(this.directory, 'hangs'), 'utf8'));

@@ -9,6 +9,7 @@ import { findFirmwareSensor } from '../../../firmware-host/host/sensors/host-sen
 import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
 import { BoardPrograms, setPath } from '../../helpers/boards/board-programs.ts';
 import { BoardTree } from '../../helpers/boards/board-tree.ts';
+import { readFile } from '../../helpers/repository/source-files.ts';
 
 let programs: BoardPrograms;
 let tree: BoardTree;
@@ -42,6 +43,21 @@ test('a hung vcgencmd is killed, and the readings are unknown', async () => {
   assert.deepEqual(await readingTexts(), [`inputVoltage ${timedOut}`, `throttling ${timedOut}`]);
   assert.ok(programs.hungPid > 0);
   assert.equal(fs.existsSync(`/proc/${programs.hungPid}`), false);
+});
+
+test('a vcgencmd that cannot open its device is reported with the device', async () => {
+  programs.denyDevice();
+  const denied =
+    'unknown: vcgencmd cannot open /dev/vcio_gencmd: the group video needs access, or the kernel ' +
+    'lacks it';
+  assert.deepEqual(await readingTexts(), [`inputVoltage ${denied}`, `throttling ${denied}`]);
+});
+
+test("the host agent's unit leaves the firmware's device accessible", () => {
+  const { text } = readFile('deploy/systemd/picket-host.service');
+  assert.match(text, /^SupplementaryGroups=.*\bvideo\b/m);
+  // Each of these hides the device, or turns on a list of allowed devices.
+  assert.doesNotMatch(text, /^(PrivateDevices|ProtectClock|DevicePolicy|DeviceAllow)=/m);
 });
 
 test('a missing vcgencmd is reported with the remedy', async () => {

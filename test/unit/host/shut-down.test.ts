@@ -24,6 +24,7 @@ import { tempDir } from '../../helpers/system/temp-dir.ts';
 async function shutDownWith(
   poweroff?: string,
   canRestart = true,
+  root = tempDir(),
 ): Promise<readonly [string, string, number]> {
   const lines = ['dataDir=/nowhere', 'picket.trial=true'];
   if (poweroff !== undefined) lines.push(`picket.host.poweroff=${poweroff}`);
@@ -45,7 +46,7 @@ async function shutDownWith(
     clusterKey: undefined,
     server,
   };
-  const { end, text } = await shutDown(context);
+  const { end, text } = await shutDown(context, root);
   return [end, text, stops];
 }
 
@@ -63,6 +64,20 @@ describe('shutting the board down', () => {
       /failed \(.*(not found|No such file)/,
     );
     assert.match((await shutDownWith('false'))[1], /false failed \(exit code 1\)/);
+  });
+
+  it('names a masked logind, if the program needs it', async () => {
+    const root = tempDir();
+    const program = path.join(root, 'systemctl');
+    fs.writeFileSync(program, '#!/bin/sh\necho Failed to connect to bus >&2; exit 1', {
+      mode: 0o755,
+    });
+    const failureOf = async (command: string) => (await shutDownWith(command, true, root))[1];
+    assert.doesNotMatch(await failureOf(program), /logind/);
+    fs.mkdirSync(path.join(root, 'etc/systemd/system'), { recursive: true });
+    fs.symlinkSync('/dev/null', path.join(root, 'etc/systemd/system/systemd-logind.service'));
+    assert.match(await failureOf(program), /systemd-logind is masked.* unmask systemd-logind/);
+    assert.doesNotMatch(await failureOf('false'), /logind/);
   });
 
   const skip = process.platform === 'linux' ? lacksPrograms('flock', 'setsid') : 'needs /proc';
