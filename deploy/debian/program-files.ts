@@ -26,6 +26,7 @@ const COPIED_FILES: ReadonlyArray<readonly [string, string, number?]> = [
   ['usr/lib/systemd/system/picket-backup.timer', 'systemd/picket-backup.timer'],
   ['usr/lib/sysusers.d/picket.conf', 'debian/files/sysusers.conf'],
   ['usr/share/polkit-1/rules.d/50-picket.rules', 'systemd/50-picket.rules'],
+  ['etc/needrestart/conf.d/picket.conf', 'systemd/needrestart.conf'],
 ];
 
 /** Resolves to whether all binaries were stripped. */

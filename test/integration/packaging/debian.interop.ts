@@ -36,13 +36,24 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
     });
   }
 
-  test('has a man page and bash completion for all commands', async () => {
+  test('has a man page, bash completion, and an exemption from needrestart', async () => {
     const out = tempDir();
     const root = await unpack(await buildPackage({ out, arch: 'armhf' }));
     const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
     assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
     const completion = `${root}/usr/share/bash-completion/completions/picket`;
     assert.equal(fs.readFileSync(completion, 'utf8'), await picketOutput(['completion']));
+    // As in needrestart: evaluate the file, and match each unit against the keys of override_rc.
+    const script = `our %nrconf = (override_rc => { qr/^dbus/ => 0 }); do(shift); die $@ if $@;
+      my $rules = $nrconf{override_rc};
+      for my $unit (@ARGV) {
+        print "$unit " unless grep { $unit =~ $_ && !$rules->{$_} } keys %$rules;
+      }`;
+    const units = fs.readdirSync(`${root}/usr/lib/systemd/system`);
+    const services = [...units.filter((it) => it.endsWith('.service')), 'dbus.service'];
+    const file = `${root}/etc/needrestart/conf.d/picket.conf`;
+    const restarted = await run('perl', ['-e', script, file, ...services, 'picket-app.service']);
+    assert.equal(restarted.trim(), 'picket-app.service');
   });
 
   test('builds reproducibly, regardless of the umask', async () => {
