@@ -41,6 +41,7 @@ import { type FlushResult, flushFindings, testFlushes } from './flush-test.ts';
 import { idFindings, mtuFindings, nameFindings, reachabilityFindings } from './network-findings.ts';
 import { brokerFindings, portFindings, processFindings } from './server-findings.ts';
 import { collectReports } from './survey-reports.ts';
+import { systemFindings } from './system-findings.ts';
 import { wifiFindings } from './wifi-findings.ts';
 
 export interface ExaminationOptions extends ConnectionOptions {
@@ -116,6 +117,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...boardFindings(board, local),
     ...catchDiskErrors('the disk', diskFindings(local)),
     ...catchDiskErrors('the data', dataFindings(local)),
+    ...catchDiskErrors('the system', systemFindings(config, local.sid)),
   ];
   const firewallRules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
   const { endpoint, extra, notes } = await findEndpoints(local, options);

@@ -53,6 +53,8 @@ export const FINDING_CODES = [
   'client-port',
   'host-agent',
   'not-enabled',
+  'network-profile',
+  'no-flushes',
   'file-readable',
   'backup',
   'write-amplification',
