@@ -1,6 +1,5 @@
 /**
- * The known board models, with their temperature limits and the sensors that they lack. On any
- * other machine, signals are displayed but trigger no action.
+ * Identifies the machine from its device tree, and lists the sensors that Raspberry Pi models lack.
  */
 import path from 'node:path';
 import { readText } from './kernel-files.ts';
@@ -9,15 +8,15 @@ import type { SignalName } from './signal.ts';
 export interface BoardModel {
   /** For example `Raspberry Pi 4`. For an unknown board, its model string. */
   readonly name: string;
+  /** One of the Raspberry Pi models listed here. */
   readonly isKnown: boolean;
-  /** The temperature at which the firmware throttles the processor. */
-  readonly hotCelsius: number;
+  /** Any Raspberry Pi, listed or not. */
+  readonly isPi: boolean;
+  /** `portable` is a laptop, tablet or phone. Most PCs, and containers, have no device tree. */
+  readonly deviceTree: 'none' | 'portable' | 'stationary';
   /** The signals that this model cannot measure, each with the reason. */
   readonly unsupportedSignals: ReadonlyMap<SignalName, string>;
 }
-
-/** The temperature at which every Raspberry Pi starts to throttle. */
-export const HOT_CELSIUS = 80;
 
 const NO_DETECTOR = 'this model has no undervoltage detector';
 const NO_INPUT_VOLTAGE = 'only a Raspberry Pi 5 measures its input voltage';
@@ -39,22 +38,28 @@ const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
 
 export const KNOWN_MODELS: readonly BoardModel[] = MODELS.map(([, known]) => known);
 
+/** The values of the device tree's `chassis-type` for machines that people carry. */
+const PORTABLE = /^(?:laptop|convertible|tablet|handset|watch)/;
+
 /** `text` is the board's model string, or null if it has none. */
-export function parseBoardModel(text: string | null): BoardModel {
+export function parseBoardModel(text: string | null, chassis: string | null = null): BoardModel {
   const name = (text ?? '').replace(/\p{Cc}/gu, '');
   const known = MODELS.find(([prefix]) => prefix.test(name));
   if (known !== undefined) return known[1];
-  return { ...model(name === '' ? 'unknown board' : name), isKnown: false };
+  const unlisted = { ...model(name), isKnown: false, isPi: name.startsWith('Raspberry Pi ') };
+  if (name === '') return { ...unlisted, name: 'unknown board', deviceTree: 'none' };
+  return PORTABLE.test(chassis ?? '') ? { ...unlisted, deviceTree: 'portable' } : unlisted;
 }
 
 /** The first path is a link to the second. Both are tried: some containers lack the link. */
-const MODEL_FILES = ['proc/device-tree/model', 'sys/firmware/devicetree/base/model'];
+const DEVICE_TREES = ['proc/device-tree', 'sys/firmware/devicetree/base'];
 
 /** `root` contains `proc` and `sys`. */
 export async function readBoardModel(root: string): Promise<BoardModel> {
-  for (const file of MODEL_FILES) {
-    const text = await readText(path.join(root, file));
-    if (text !== null) return parseBoardModel(text);
+  for (const tree of DEVICE_TREES) {
+    const text = await readText(path.join(root, tree, 'model'));
+    if (text !== null)
+      return parseBoardModel(text, await readText(path.join(root, tree, 'chassis-type')));
   }
   return parseBoardModel(null);
 }
@@ -66,7 +71,8 @@ function model(
   return {
     name,
     isKnown: true,
-    hotCelsius: HOT_CELSIUS,
+    isPi: true,
+    deviceTree: 'stationary',
     unsupportedSignals: new Map(unsupportedSignals),
   };
 }

@@ -7,6 +7,7 @@ import { type BoardModel, readBoardModel } from './board-model.ts';
 import { FaultPolicy } from './fault-policy.ts';
 import type { FaultRules } from './fault-rules.ts';
 import { findBlockDevice } from './flash-device.ts';
+import type { Trips } from './heat-limits.ts';
 import { type Lookup, Sensor } from './sensor.ts';
 import {
   type BoardState,
@@ -27,7 +28,7 @@ import { findLink } from './sources/link.ts';
 import { findMains } from './sources/mains.ts';
 import { findMemory } from './sources/memory.ts';
 import { findPoe } from './sources/poe.ts';
-import { type SourceLookup, unknown } from './sources/source.ts';
+import { type SourceLookup, unknown, unsupported } from './sources/source.ts';
 import { findThrottling } from './sources/throttling.ts';
 import type { RunProgram } from './sources/vcgencmd.ts';
 import { findVoltage } from './sources/voltage.ts';
@@ -59,6 +60,7 @@ const HUNG_SENSORS_MAX = 2;
 
 const NOT_READ_YET: Reading = unknown('not read yet');
 const SKIPPED: Reading = unknown('not read: other sensors are hung');
+const FROM_HOST_AGENT = unsupported('the host agent reports it');
 
 export class BoardSensors {
   readonly model: BoardModel;
@@ -79,22 +81,30 @@ export class BoardSensors {
   private polledAtMs = Number.NEGATIVE_INFINITY;
 
   static async open(options: BoardSensorsOptions): Promise<BoardSensors> {
-    const { root = '/', timers, device, wallMs = Date.now, run, host } = options;
+    const { root = '/', rules, timers, device, wallMs = Date.now, run, host } = options;
     const model = await readBoardModel(root);
     const disk = device === null ? null : findBlockDevice(root, device);
-    const policy = new FaultPolicy({ model, rules: options.rules, criticalCelsius: null });
+    const configuredSupplies = host?.expected ?? [];
+    const policy = new FaultPolicy({ model, rules, trips: {}, configuredSupplies });
+    const onTrips = (trips: Trips): void => policy.setTrips(trips);
+    // An unlisted board's kernel may invent a battery, which must not hide the configured UPS.
+    const findSupply = (signal: 'battery' | 'mains', find: typeof findMains): Lookup =>
+      !model.isKnown && configuredSupplies.includes(signal)
+        ? () => FROM_HOST_AGENT
+        : () => find(root);
     let fileSystem: SourceLookup | undefined;
     const lookups: Record<SignalName, Lookup> = {
       heat: async () => {
-        const heat = await findHeat(root);
-        if ('read' in heat) policy.setCriticalCelsius(heat.criticalCelsius);
+        const heat = await findHeat(root, { includesPc: rules.mode === 'act', onTrips });
+        // Once there are trips, only a reading changes them, so that the two always match.
+        if ('read' in heat && policy.options.trips.critical === undefined) onTrips(heat.trips);
         return heat;
       },
       voltage: () => findVoltage(root, model),
       inputVoltage: () => findInputVoltage(model, run),
       throttling: () => findThrottling(model, run),
-      battery: () => findBattery(root),
-      mains: () => findMains(root),
+      battery: findSupply('battery', findBattery),
+      mains: findSupply('mains', findMains),
       poe: () => findPoe(root),
       // Keep this source, because it knows which errors predate the boot.
       fileSystem: async () => {

@@ -6,6 +6,7 @@
  */
 import { ACTIONS, mayHalt } from './fault-rules.ts';
 import { buildFaultTable, type FaultRow, LIMITS, type PolicyOptions } from './fault-table.ts';
+import type { Trips } from './heat-limits.ts';
 import {
   ALARM_CONFIRM_COUNT,
   type Finding,
@@ -19,9 +20,9 @@ type Readings = ReadonlyMap<SignalName, Reading>;
 
 export class FaultPolicy {
   rows: readonly FaultRow[];
-  private options: PolicyOptions;
+  options: PolicyOptions;
   private states: readonly RuleState[];
-  /** Whether a UPS alarm halts the server. Unlike rules, alarms act on unknown board models too. */
+  /** Whether a UPS alarm halts the server. Unlike rules, alarms act on any machine. */
   private readonly honorsAlarms: boolean;
   private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
   private alarm: Finding | undefined;
@@ -76,14 +77,18 @@ export class FaultPolicy {
     }
   }
 
-  /** For a temperature sensor that is found later. The other rules keep their state. */
-  setCriticalCelsius(criticalCelsius: number | null): void {
-    if (criticalCelsius === this.options.criticalCelsius) return;
-    this.options = { ...this.options, criticalCelsius };
+  /** For a sensor that is found late, or a reading from another zone. Rules keep their state. */
+  setTrips(trips: Trips): void {
+    if (trips === this.options.trips) return;
+    this.options = { ...this.options, trips };
     this.rows = buildFaultTable(this.options);
-    const keyOf = ({ signal, limit, badMs }: FaultRow): string => `${signal} ${limit} ${badMs}`;
+    const keyOf = ({ signal, action, badMs }: FaultRow): string => `${signal} ${action} ${badMs}`;
     const states = new Map(this.states.map((state) => [keyOf(state.row), state]));
-    this.states = this.rows.map((row) => states.get(keyOf(row)) ?? new RuleState(row));
+    this.states = this.rows.map((row) => {
+      const state = states.get(keyOf(row)) ?? new RuleState(row);
+      state.row = row;
+      return state;
+    });
   }
 
   /** Returns the earliest finding that each signal would produce if its reading stayed the same. */
@@ -127,7 +132,7 @@ const STALL_FACTOR = 10;
 /** The state of one rule. A signal is assumed to keep its value until the next reading. */
 class RuleState {
   finding: Finding | null = null;
-  readonly row: FaultRow;
+  row: FaultRow;
   private last: { readonly zone: Zone; readonly atMs: number } = { zone: null, atMs: 0 };
   private badSpans: Span[] = [];
   private badText = '';

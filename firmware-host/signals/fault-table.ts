@@ -1,6 +1,13 @@
 /** Each signal's limit and the action for a sustained violation. `fault-policy.ts` applies them. */
-import { type BoardModel, HOT_CELSIUS } from './board-model.ts';
+import type { BoardModel } from './board-model.ts';
 import { ACTIONS, type FaultRules, milderAction } from './fault-rules.ts';
+import {
+  DEFAULT_HOT_CELSIUS,
+  deriveHeatLimits,
+  type HeatLimits,
+  type ResolvedLimit,
+  type Trips,
+} from './heat-limits.ts';
 import type { FaultAction, SignalName } from './signal.ts';
 
 export interface Limit {
@@ -17,9 +24,9 @@ export interface Limit {
 /** The allowed range for a configured limit; null for a binary signal. */
 type Range = readonly [min: number, max: number] | null;
 
-/** The board model overrides the limit for `heat`. */
+/** `heat-limits.ts` derives the limits for `heat`. */
 export const LIMITS: Readonly<Record<SignalName, Limit>> = {
-  heat: above(HOT_CELSIUS, 5, '°C', [50, 95]),
+  heat: above(DEFAULT_HOT_CELSIUS, 5, '°C', [50, 110]),
   voltage: above(1, 0, 'low'),
   inputVoltage: below(4.7, 0.1, 'V', [4.5, 5]),
   throttling: above(1, 0, 'throttled'),
@@ -37,10 +44,7 @@ export const LIMITS: Readonly<Record<SignalName, Limit>> = {
 
 interface Rule {
   readonly signal: SignalName;
-  /** Added to the signal's limit, or to the critical trip point. */
-  readonly offset?: number;
-  /** The limit is the kernel's critical trip point (its thermal shutdown temperature). */
-  readonly usesCriticalTrip?: true;
+  readonly heatLimit?: keyof HeatLimits;
   /** The rule applies only while this other signal is bad too. */
   readonly onlyWith?: SignalName;
   readonly action: FaultAction;
@@ -72,13 +76,14 @@ const RECOVERED_REASONS: Readonly<Partial<Record<SignalName, (text: string) => s
 const RULES: readonly Rule[] = [
   {
     signal: 'heat',
+    heatLimit: 'degrade',
     action: 'degrade',
     seconds: { bad: 10, window: 20, good: 30 },
     reason: (text, limit) => `the processor was at ${text}, over its limit of ${limit}`,
   },
   {
     signal: 'heat',
-    offset: 5,
+    heatLimit: 'askToHalt',
     action: 'halt',
     asksFirst: true,
     seconds: { bad: 60, window: 120, good: 60 },
@@ -86,8 +91,7 @@ const RULES: readonly Rule[] = [
   },
   {
     signal: 'heat',
-    usesCriticalTrip: true,
-    offset: -5,
+    heatLimit: 'halt',
     action: 'halt',
     seconds: { bad: 2, window: 10, good: 60 },
     reason: (text) => `the processor was at ${text}, close to the board's thermal shutdown`,
@@ -189,13 +193,14 @@ const RULES: readonly Rule[] = [
 ];
 
 /** A rule, resolved for a specific board and its `zoo.cfg`. */
-export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action' | 'stallReason'> {
+export interface FaultRow
+  extends ResolvedLimit,
+    Pick<Rule, 'signal' | 'onlyWith' | 'action' | 'stallReason'> {
   /** The total time for which the signal must be bad within `windowMs`. */
   readonly badMs: number;
   readonly windowMs: number;
   readonly goodMs: number;
   readonly bad: 'above' | 'below';
-  readonly limit: number;
   readonly hysteresis: number;
   /** For display: `80 °C`, `low`. */
   readonly limitText: string;
@@ -208,26 +213,52 @@ export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action' | 
 export interface PolicyOptions {
   readonly model: BoardModel;
   readonly rules: FaultRules;
-  /** The temperature at which the kernel shuts the board down; null if unknown. */
-  readonly criticalCelsius: number | null;
+  readonly trips: Trips;
+  /** The signals that come from `picket.ups` or `picket.mainsLost`. */
+  readonly configuredSupplies?: readonly SignalName[];
+}
+
+export const DEFAULT_ORIGIN = 'default';
+
+/** Why this machine does not count as a board; null if it does. */
+export function whyNotBoard({ model, trips }: PolicyOptions): string | null {
+  if (model.isPi) return null;
+  if (model.deviceTree === 'none') return 'this machine has no device tree';
+  if (model.deviceTree === 'portable') return 'this machine is a portable computer';
+  return trips.critical === undefined ? 'the kernel reports no critical trip' : null;
+}
+
+/** Why no rule triggers an action; null if the policy is on. */
+export function whyOnlyLogged(options: PolicyOptions): string | null {
+  const { isTrial, mode } = options.rules;
+  if (isTrial) return 'picket.trial is set';
+  if (mode === 'observe') return 'picket.fault.policy is observe';
+  return mode === 'act' ? null : whyNotBoard(options);
+}
+
+/** Whether the signal may come from the battery that the kernel's `test_power` driver invents. */
+export function isUnconfirmedSupply(options: PolicyOptions, signal: SignalName): boolean {
+  const { model, rules, configuredSupplies = [] } = options;
+  if (model.isKnown || rules.mode === 'act') return false;
+  return (signal === 'battery' || signal === 'mains') && !configuredSupplies.includes(signal);
 }
 
 /** Returns the rules that apply to a board, with each signal's milder rules first. */
-export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions): FaultRow[] {
-  const maxAction = model.isKnown && !rules.isTrial ? 'halt' : 'observe';
+export function buildFaultTable(options: PolicyOptions): FaultRow[] {
+  const isOn = whyOnlyLogged(options) === null;
   const rows: FaultRow[] = [];
   for (const rule of RULES) {
-    const { signal, onlyWith, offset = 0, usesCriticalTrip = false, seconds } = rule;
-    const configuredAction = rules.maxActions.get(signal) ?? 'halt';
-    if (configuredAction === 'off' || (usesCriticalTrip && criticalCelsius === null)) continue;
-    const action = milderAction(rule.action, milderAction(configuredAction, maxAction));
+    const { signal, onlyWith, seconds } = rule;
+    const configuredAction = options.rules.maxActions.get(signal) ?? 'halt';
+    const resolved = resolveLimit(rule, options);
+    if (configuredAction === 'off' || resolved === undefined) continue;
+    const mayAct = isOn && !isUnconfirmedSupply(options, signal);
+    const action = mayAct ? milderAction(rule.action, configuredAction) : 'observe';
     // A downgraded rule is redundant if an earlier rule for this signal has the same action.
     if (rows.some((it) => it.signal === signal && it.action === action && action !== rule.action))
       continue;
-    const { bad, hysteresis, unit, range, limit: defaultLimit } = LIMITS[signal];
-    const baseLimit =
-      rules.limits.get(signal) ?? (signal === 'heat' ? model.hotCelsius : defaultLimit);
-    const limit = (usesCriticalTrip ? (criticalCelsius ?? 0) : baseLimit) + offset;
+    const { bad, hysteresis, unit, range } = LIMITS[signal];
+    const { limit, origin } = resolved;
     const limitText = range === null ? unit : `${limit} ${unit}`;
     rows.push({
       signal,
@@ -238,6 +269,7 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
       goodMs: seconds.good * 1000,
       bad,
       limit,
+      origin,
       hysteresis,
       limitText,
       action,
@@ -252,6 +284,17 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
 export function maxActionOf(signal: SignalName): FaultAction {
   const actions = RULES.filter((rule) => rule.signal === signal).map(({ action }) => action);
   return ACTIONS.findLast((action) => actions.includes(action)) ?? 'observe';
+}
+
+function resolveLimit(
+  { signal, heatLimit }: Rule,
+  { model, rules, trips }: PolicyOptions,
+): ResolvedLimit | undefined {
+  const limit = rules.limits.get(signal);
+  const origin = `picket.fault.${signal}.limit`;
+  const configured = limit === undefined ? undefined : { limit, origin };
+  if (heatLimit !== undefined) return deriveHeatLimits(model, trips, configured)[heatLimit];
+  return configured ?? { limit: LIMITS[signal].limit, origin: DEFAULT_ORIGIN };
 }
 
 function above(limit: number, hysteresis: number, unit: string, range: Range = null): Limit {

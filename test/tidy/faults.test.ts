@@ -13,7 +13,8 @@ const { text } = readFile('docs/reference/hardware.md');
 describe('docs/reference/hardware.md', () => {
   it('lists exactly the default fault policy', () => {
     const model = parseBoardModel('Raspberry Pi 5 Model B Rev 1.0');
-    const rows = buildFaultTable({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
+    const trips = { critical: { zone: 'cpu-thermal', celsius: 110 } };
+    const rows = buildFaultTable({ model, rules: DEFAULT_FAULT_RULES, trips });
     assert.deepEqual(
       rowsOf(text, 'signal').map(([signal, ...cells]) => [codesIn(signal)[0], ...cells]),
       rows.map(formatPolicyRow),

@@ -24,8 +24,9 @@ const ALARM = 'upsAlarm';
 const EXPIRED = unknown('the host agent has stopped reporting it');
 
 export class HostReadings {
+  /** The signals of the configured power supplies. */
+  readonly expected: readonly HostSignal[];
   private readonly timers: Timers;
-  private readonly expected: readonly HostSignal[];
   private readonly latest = new Map<string, { readonly reading: Reading; readonly atMs: number }>();
 
   /** `supplies` are the power supplies that zoo.cfg configures. */

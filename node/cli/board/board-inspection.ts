@@ -3,6 +3,11 @@ import { readUps } from '../../../firmware-host/host/sensors/ups-readings.ts';
 import { UpsService } from '../../../firmware-host/host/sensors/ups-service.ts';
 import { BoardSensors } from '../../../firmware-host/signals/board.ts';
 import type { FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
+import {
+  type FaultRow,
+  whyNotBoard,
+  whyOnlyLogged,
+} from '../../../firmware-host/signals/fault-table.ts';
 import { findBlockDevice } from '../../../firmware-host/signals/flash-device.ts';
 import type { Finding, Reading, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { isReadOnly } from '../../../firmware-host/signals/sources/file-system.ts';
@@ -24,8 +29,10 @@ export interface BoardInspection {
   /** `failed` means that no server can run on this board. */
   readonly health: Health;
   readonly model: string;
-  /** Whether Picket knows this model's limits. If not, signals trigger no actions. */
+  /** Whether Picket knows this board's limits. If not, signals trigger no actions by default. */
   readonly isKnown: boolean;
+  /** Why signals trigger no actions; null if they do. */
+  readonly whyOnlyLogged: string | null;
   readonly facts: BoardFacts;
   /** The journal's disk, such as `mmcblk0`; null if unknown. `facts` has the hardware details. */
   readonly medium: string | null;
@@ -36,9 +43,16 @@ export interface BoardInspection {
   readonly findings: readonly BoardFinding[];
   /** The faults for which this board's servers have halted since boot. */
   readonly lastFaults: readonly Fault[];
+  /** The limits of all signals, including those that this board does not measure. */
+  readonly limits: readonly BoardLimit[];
   /** The fault policy, as lines of text. */
   readonly policy: readonly string[];
 }
+
+export type BoardLimit = Pick<
+  FaultRow,
+  'signal' | 'limit' | 'limitText' | 'origin' | 'action' | 'asksFirst'
+>;
 
 export interface BoardFinding extends Omit<Finding, 'sinceMs' | 'endsInMs'> {
   /** Whether the server reads this signal itself. If not, only a host agent can report it. */
@@ -67,18 +81,19 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
   const base = { rules, timers, root, device };
   const hostReadings = await queryUps(supplies);
   const board = await BoardSensors.open({ ...base, host: hostReadings, ...(run ? { run } : {}) });
-  const { monitoredSignals } = await BoardSensors.open(base);
+  const { monitoredSignals } = await BoardSensors.open({ ...base, host: hostReadings });
   const { readings } = await board.poll();
   const findings = board.policy.predictFindings(timers.nowMs(), readings);
   const medium = findBlockDevice(root, device);
   const isDiskReadOnly = medium !== null && (await isReadOnly(root, medium)) === true;
-  const { model } = board;
+  const { model, policy } = board;
   const lastFaults = readBoardFaults();
   const hasCardFailed = lastFaults.some(({ cause }) => cause === 'card');
   return {
     health: isDiskReadOnly || hasCardFailed ? 'failed' : computeHealth(findings),
     model: model.name,
-    isKnown: model.isKnown,
+    isKnown: whyNotBoard(policy.options) === null,
+    whyOnlyLogged: whyOnlyLogged(policy.options),
     facts: (await readHardwareInfo?.()) ?? {},
     medium: board.diskName,
     isReadOnly: isDiskReadOnly,
@@ -87,13 +102,16 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
       return { ...finding, holdsSnapshots: false, isActedOn: monitoredSignals.has(finding.signal) };
     }),
     lastFaults,
+    limits: policy.rows.map(({ signal, limit, limitText, origin, action, asksFirst }) => {
+      return { signal, limit, limitText, origin, action, asksFirst };
+    }),
     policy: await formatPolicy({ rules, root, device, ...(supplies ? { supplies } : {}) }),
   };
 }
 
 /** Queries the UPS service in `picket.ups`. Skips the mains GPIO line: the host agent holds it. */
 async function queryUps(supplies: SupplyConfig | undefined): Promise<HostReadings> {
-  const hostReadings = new HostReadings(systemClock);
+  const hostReadings = new HostReadings(systemClock, supplies);
   if (supplies?.ups === undefined) return hostReadings;
   const service = new UpsService(supplies.ups, systemClock);
   const { mains, battery, alarmReason } = await readUps(service);

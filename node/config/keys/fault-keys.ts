@@ -1,9 +1,13 @@
 /**
  * The fault keys. `picket.fault.SIGNAL` caps the action that a board signal can trigger, and
  * `picket.fault.SIGNAL.limit` sets its threshold. A key can only select a milder action than the
- * maximum in `fault-table.ts`.
+ * maximum in `fault-table.ts`. `picket.fault.policy` turns all actions on or off.
  */
-import { ACTIONS, type FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
+import {
+  ACTIONS,
+  type FaultRules,
+  POLICY_MODES,
+} from '../../../firmware-host/signals/fault-rules.ts';
 import { LIMITS, maxActionOf } from '../../../firmware-host/signals/fault-table.ts';
 import {
   type FaultAction,
@@ -23,7 +27,15 @@ export function readFaults(settings: Settings): FaultRules {
   }
   // Parse without validating, because `readDirectories` already reports an invalid value.
   const isTrial = /^(?:true|yes)$/i.test(settings.text('picket.trial') ?? '');
-  return { isTrial, maxActions, limits };
+  return { isTrial, mode: readMode(settings), maxActions, limits };
+}
+
+function readMode(settings: Settings): FaultRules['mode'] {
+  const key = 'picket.fault.policy';
+  const text = settings.text(key)?.toLowerCase() ?? 'auto';
+  const mode = POLICY_MODES.find((it) => it === text);
+  if (mode === undefined) settings.problem(key, 'must be auto, act or observe');
+  return mode ?? 'auto';
 }
 
 function readMaxAction(settings: Settings, signal: SignalName): FaultAction | 'off' | undefined {

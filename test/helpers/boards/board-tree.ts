@@ -9,15 +9,13 @@ import path from 'node:path';
 /** File contents by path. A path of the form `a -> b` is a symlink. */
 type Files = Readonly<Record<string, string>>;
 
-export const BOARD_KINDS = ['pi3', 'pi4', 'pi5', 'zero2w', 'cm4', 'pc', 'container'] as const;
-export type BoardKind = (typeof BOARD_KINDS)[number];
+export type BoardKind = keyof typeof BOARDS;
 
 /** The device number of the journal's file system on all fake boards. */
 export const CARD_DEVICE = (179 << 8) + 2;
 /** The device number of an in-memory or overlay file system, which has no block device. */
 export const NO_BLOCK_DEVICE = 40;
 
-const TEMPERATURE_FILE = 'sys/class/thermal/thermal_zone0/temp';
 export class BoardTree {
   readonly kind: BoardKind;
   readonly root: string;
@@ -54,8 +52,11 @@ export class BoardTree {
     this.put(`sys/dev/block/${number} -> ${path.relative(this.root, card)}`, '');
   }
 
-  setTemperature(celsius: number): void {
-    this.put(TEMPERATURE_FILE, String(Math.round(celsius * 1000)));
+  setTemperature(celsius: number, zoneNumber = 0): void {
+    this.put(
+      `sys/class/thermal/thermal_zone${zoneNumber}/temp`,
+      String(Math.round(celsius * 1000)),
+    );
   }
 
   setLowVoltage(isLow: boolean): void {
@@ -78,7 +79,13 @@ function device(directory: string, classPath: string, files: Files): Files {
   return { ...Object.fromEntries(entries), [`sys/class/${classPath} -> ${directory}`]: '' };
 }
 
-function zone(number: number, kind: string, celsius: number, trips: readonly string[]): Files {
+/** Each trip is a type and a temperature: `passive 85`. */
+export function zone(
+  number: number,
+  kind: string,
+  celsius: number,
+  trips: readonly string[],
+): Files {
   const directory = `sys/devices/virtual/thermal/thermal_zone${number}`;
   const files: Record<string, string> = { type: kind, temp: `${celsius * 1000}`, mode: 'enabled' };
   for (const [index, trip] of trips.entries()) {
@@ -143,8 +150,8 @@ export const PRESSURE: Files = {
     'full avg10=0.25 avg60=0.17 avg300=0.04 total=478880',
 };
 
-/** Files common to every Raspberry Pi. Its kernel does not measure pressure by default. */
-function pi(model: string, files: Files): Files {
+/** Files common to every board. A Raspberry Pi's kernel does not measure pressure by default. */
+function board(model: string, files: Files): Files {
   return {
     ...UPTIME,
     ...LOOPBACK,
@@ -156,10 +163,11 @@ function pi(model: string, files: Files): Files {
 }
 
 const CRITICAL = ['critical 110'];
+const RK3588_THROTTLED = ['passive 85', 'critical 115'];
 const LOW_VOLTAGE = monitor(1, 'rpi_volt', { in0_lcrit_alarm: '0' });
 
-const BOARDS: Readonly<Record<BoardKind, Files>> = {
-  pi3: pi('Raspberry Pi 3 Model B Rev 1.2', {
+const BOARDS = {
+  pi3: board('Raspberry Pi 3 Model B Rev 1.2', {
     ...zone(0, 'cpu-thermal', 52, CRITICAL),
     ...monitor(0, 'cpu_thermal', { temp1_input: '52000' }),
     ...LOW_VOLTAGE,
@@ -167,7 +175,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     ...card('wlan0', 'down'),
     ...SD_CARD,
   }),
-  pi4: pi('Raspberry Pi 4 Model B Rev 1.4', {
+  pi4: board('Raspberry Pi 4 Model B Rev 1.4', {
     ...zone(0, 'cpu-thermal', 48.312, CRITICAL),
     ...monitor(0, 'cpu_thermal', { temp1_input: '48312' }),
     ...LOW_VOLTAGE,
@@ -175,7 +183,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     ...card('wlan0', 'down'),
     ...SD_CARD,
   }),
-  pi5: pi('Raspberry Pi 5 Model B Rev 1.0', {
+  pi5: board('Raspberry Pi 5 Model B Rev 1.0', {
     ...zone(0, 'cpu-thermal', 55, ['active 50', 'active 60', 'critical 110', 'active 67.5']),
     ...monitor(0, 'cpu_thermal', { temp1_input: '55000' }),
     ...monitor(1, 'rp1_adc', { in1_input: '1480', temp1_input: '51000' }),
@@ -185,7 +193,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     ...card('wlan0', 'down'),
     ...SD_CARD,
   }),
-  zero2w: pi('Raspberry Pi Zero 2 W Rev 1.0', {
+  zero2w: board('Raspberry Pi Zero 2 W Rev 1.0', {
     ...zone(0, 'cpu-thermal', 44, CRITICAL),
     ...monitor(0, 'cpu_thermal', { temp1_input: '44000' }),
     // The driver is loaded, but always reports 0.
@@ -193,13 +201,40 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     ...card('wlan0', 'up'),
     ...SD_CARD,
   }),
-  cm4: pi('Raspberry Pi Compute Module 4 Rev 1.1', {
+  cm4: board('Raspberry Pi Compute Module 4 Rev 1.1', {
     ...zone(0, 'cpu-thermal', 50, CRITICAL),
     ...monitor(0, 'cpu_thermal', { temp1_input: '50000' }),
     ...LOW_VOLTAGE,
     ...card('eth0', 'up'),
     ...EMMC,
   }),
+  // From Linux's bcm283x.dtsi.
+  mainlinePi: board('Raspberry Pi 4 Model B', {
+    ...zone(0, 'cpu-thermal', 48, ['critical 90']),
+    ...LOW_VOLTAGE,
+    ...card('end0', 'up'),
+    ...SD_CARD,
+  }),
+  // From Linux's rk3588-base.dtsi.
+  rk3588: board('Turing Machines RK1', {
+    ...zone(0, 'package-thermal', 45, ['critical 115']),
+    ...zone(1, 'bigcore0-thermal', 47, RK3588_THROTTLED),
+    ...zone(2, 'bigcore2-thermal', 46, RK3588_THROTTLED),
+    ...zone(3, 'littlecore-thermal', 46, RK3588_THROTTLED),
+    ...zone(4, 'center-thermal', 44, ['critical 115']),
+    ...zone(5, 'gpu-thermal', 44, RK3588_THROTTLED),
+    ...zone(6, 'npu-thermal', 44, ['critical 115']),
+    ...card('end0', 'up'),
+    ...EMMC,
+  }),
+  // From Linux's meson-g12-common.dtsi.
+  odroidN2: board('Hardkernel ODROID-N2', {
+    ...zone(0, 'cpu-thermal', 45, ['passive 85', 'hot 95', 'critical 110']),
+    ...zone(1, 'ddr-thermal', 48, ['passive 85', 'critical 110']),
+    ...card('end0', 'up'),
+    ...EMMC,
+  }),
+  noZones: board('Example Board', SD_CARD),
   pc: {
     ...UPTIME,
     ...LOOPBACK,
@@ -226,7 +261,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     ...virtualInterface('eth0', 'up'),
     ...SD_CARD,
   },
-};
+} satisfies Record<string, Files>;
 
 /** A UPS on the board whose fuel gauge the kernel knows, with its charger. */
 export const UPS: Files = {

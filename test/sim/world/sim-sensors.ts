@@ -1,14 +1,21 @@
-/** The sensors of a simulated Raspberry Pi 4, evaluated by the real fault policy. */
+/** The sensors of a simulated board, evaluated by the real fault policy. */
 import { parseUpsStatus } from '../../../firmware-host/host/sensors/ups-readings.ts';
 import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import type { PolicyOptions } from '../../../firmware-host/signals/fault-table.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { unknown } from '../../../firmware-host/signals/sources/source.ts';
 import { FakeBoardSource } from '../../helpers/boards/fake-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
 export const ROOM_CELSIUS = 50;
+
+const PI_4: PolicyOptions = {
+  model: parseBoardModel('Raspberry Pi 4 Model B Rev 1.4'),
+  rules: DEFAULT_FAULT_RULES,
+  trips: { critical: { zone: 'cpu-thermal', celsius: 110 } },
+};
 
 export class SimSensors extends FakeBoardSource {
   celsius = ROOM_CELSIUS;
@@ -17,9 +24,11 @@ export class SimSensors extends FakeBoardSource {
   ups: { readonly status: string; readonly percent: number } | null = null;
   /** The temperature sensor does not respond. */
   isHeatUnknown = false;
+  /** Applies from the next start of the server. */
+  policyOptions = PI_4;
   private alarms = 0;
   private readonly time: VirtualTime;
-  private policy = newPolicy();
+  private policy = new FaultPolicy(PI_4);
 
   constructor(time: VirtualTime) {
     super();
@@ -28,7 +37,7 @@ export class SimSensors extends FakeBoardSource {
 
   /** A new process has no earlier readings. */
   processStarted(): void {
-    this.policy = newPolicy();
+    this.policy = new FaultPolicy(this.policyOptions);
   }
 
   restoreMains(): void {
@@ -70,9 +79,4 @@ export class SimSensors extends FakeBoardSource {
       critical: policy.findCriticalFault(time.nowMs),
     };
   }
-}
-
-function newPolicy(): FaultPolicy {
-  const model = parseBoardModel('Raspberry Pi 4 Model B Rev 1.4');
-  return new FaultPolicy({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
 }

@@ -58,6 +58,32 @@ describe('picket board', () => {
     assert.equal((await inspect(tree)).health, 'failed');
   });
 
+  it('shows each limit of an RK3588 and its origin', async () => {
+    const tree = createBoard('rk3588');
+    tree.putAll(UPS);
+    tree.setTemperature(112, 1);
+    const rules = { ...DEFAULT_FAULT_RULES, limits: new Map([['wear', 90]] as const) };
+    const report = await inspect(tree, { rules });
+    assert.deepEqual([report.health, report.isKnown, report.whyOnlyLogged], ['failed', true, null]);
+    assert.deepEqual(formatBoardReport(report).slice(-7), [
+      'the limits are defaults, except:',
+      '  heat  88 °C   3 °C above the passive trip of bigcore0-thermal (85 °C)',
+      '  heat  105 °C  10 °C below the critical trip of bigcore0-thermal (115 °C)',
+      '  heat  110 °C  5 °C below the critical trip of bigcore0-thermal (115 °C)',
+      '  wear  90 %    picket.fault.wear.limit',
+      "the kernel's battery is only logged; if it is real, set picket.fault.policy=act",
+      'a host agent (picket host) adds: a UPS configured in picket.ups',
+    ]);
+    assert.deepEqual(report.limits[1], {
+      signal: 'heat',
+      limit: 105,
+      limitText: '105 °C',
+      origin: '10 °C below the critical trip of bigcore0-thermal (115 °C)',
+      action: 'halt',
+      asksFirst: true,
+    });
+  });
+
   it('fails on a UPS low-battery flag at any charge, except during calibration', async (t) => {
     const service = await UpsServer.start({ 'ups.status': 'OB LB', 'battery.charge': '31' });
     t.after(() => service.stop());
@@ -168,7 +194,7 @@ describe('the fault policy table', () => {
       '                                           another failure',
       '  heat        105 °C       2 s in 10 s     halts',
     ]);
-    assert.equal(table.length, 13);
+    assert.equal(table.length, 17);
     assert.equal(
       table.at(-1),
       'a host agent (picket host) adds: throttling, a UPS configured in picket.ups',
@@ -192,12 +218,22 @@ describe('the fault policy table', () => {
       ['voltage', 'off'],
     ] as const);
     const table = await renderPolicy(createBoard('pi4'), { ...DEFAULT_FAULT_RULES, maxActions });
-    assert.equal(table.filter((line) => /heat|voltage/.test(line)).length, 1);
+    assert.deepEqual(
+      table.filter((line) => /heat|voltage/.test(line)),
+      [
+        '  heat        80 °C        10 s in 20 s   transfers leadership',
+        "  heat  80 °C  where a Raspberry Pi's firmware starts to throttle",
+      ],
+    );
   });
 
-  it('is omitted on an unknown board', async () => {
-    assert.deepEqual(await renderPolicy(createBoard('container')), [
-      'signals are only logged, because the limits of this board are unknown: unknown board',
+  it('is omitted on another machine, until picket.fault.policy turns it on', async () => {
+    const tree = createBoard('container');
+    assert.deepEqual(await renderPolicy(tree), [
+      'board signals are only logged, because this machine has no device tree',
+      'to act on them, set picket.fault.policy=act',
     ]);
+    const table = await renderPolicy(tree, { ...DEFAULT_FAULT_RULES, mode: 'act' });
+    assert.match(table.join('\n'), /heat +105 °C +2 s in 10 s +halts/);
   });
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
-import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { DEFAULT_FAULT_RULES, mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
 import { ConfigError } from '../../../node/config/config-error.ts';
 import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
 
@@ -33,11 +33,13 @@ describe('picket.fault', () => {
       'picket.fault.heat.limit=75',
       'picket.fault.inputVoltage.limit=4.65',
       'picket.fault.wear=off',
+      'picket.fault.policy=Act',
       'picket.trial=true',
     );
     assert.deepEqual(warnings, []);
     const expected: typeof config.faults = {
       isTrial: true,
+      mode: 'act',
       maxActions: new Map([
         ['heat', 'degrade'],
         ['wear', 'off'],
@@ -64,10 +66,21 @@ describe('picket.fault', () => {
         `picket.fault.wear=halt: must be off, observe or degrade${suffix}`,
         `picket.fault.link=degrade: must be off or observe${suffix}`,
         'picket.fault.heat=stop: must be off, observe, degrade or halt',
-        'picket.fault.heat.limit=120: must be a number from 50 to 95',
+        'picket.fault.heat.limit=120: must be a number from 50 to 110',
         'picket.fault.memory.limit=ten: must be a number from 6 to 100',
       ],
     );
+  });
+
+  it('rejects an unknown policy', () => {
+    assert.deepEqual(problems('picket.fault.policy=true'), [
+      'picket.fault.policy=true: must be auto, act or observe',
+    ]);
+  });
+
+  it('forbids halts with the policy observe, except for a UPS alarm', () => {
+    const { faults } = load('picket.fault.policy=observe').config;
+    assert.deepEqual([mayHalt(faults, 'heat'), mayHalt(faults, 'battery')], [false, true]);
   });
 
   it('warns about an unknown key and suggests the intended one', () => {
@@ -81,7 +94,7 @@ describe('picket.fault', () => {
   it('limits the action of every signal to observe with picket.trial', () => {
     const { faults: rules } = load('picket.trial=yes').config;
     const model = parseBoardModel('Raspberry Pi 5 Model B Rev 1.0');
-    const { rows } = new FaultPolicy({ model, rules, criticalCelsius: 110 });
+    const { rows } = new FaultPolicy({ model, rules, trips: {} });
     assert.deepEqual([...new Set(rows.map(({ action }) => action))], ['observe']);
   });
 });

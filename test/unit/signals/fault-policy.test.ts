@@ -29,7 +29,7 @@ function createPolicy(rules: Partial<FaultRules> = {}, model = PI_4): FaultPolic
   return new FaultPolicy({
     model,
     rules: { ...DEFAULT_FAULT_RULES, ...rules },
-    criticalCelsius: 110,
+    trips: { critical: { zone: 'cpu-thermal', celsius: 110 } },
   });
 }
 
@@ -307,10 +307,10 @@ describe('a board', () => {
 describe('the policy', () => {
   const faultyValues: Values = { heat: 106, voltage: 1, mains: 0, battery: 3, memory: 50 };
 
-  it('only observes, and never acts, on an unknown board or one shared by servers', () => {
+  it('only observes, and never acts, on a laptop, a PC, or a board shared by servers', () => {
     for (const policy of [
       createPolicy({ isTrial: true }),
-      createPolicy({}, parseBoardModel('Orange Pi 5')),
+      createPolicy({}, parseBoardModel('Pine64 Pinebook Pro', 'laptop\0')),
       createPolicy({}, parseBoardModel(null)),
     ]) {
       const driver = new PolicyDriver(policy);
