@@ -21,7 +21,7 @@ const TRAITS = {
     CLUSTER_KEY_FILE,
     anyOf(`dataDir dataLogDir dynamicConfigFile peerType forceSync
       picket.(journal|flash|supervisor).*
-      picket.(ups|mainsLost|trial|host.poweroff|voters.eligible)`),
+      picket.(ups|mainsLost|trial|fault.policy|host.poweroff|voters.eligible)`),
   ],
   /** A joining board takes the inviter's value only if it has none. */
   defaultOnly: [/(port|File|Store\.\w+)$/i],

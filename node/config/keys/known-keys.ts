@@ -60,7 +60,7 @@ const SUPPORTED = `
   picket.voters picket.voters.eligible picket.voters.delayMs
   picket.flash.ratedTerabytes picket.flash.dailyBudgetMb picket.domain.
   picket.ups picket.mainsLost picket.supervisor.port picket.power.
-  picket.host.port picket.host.poweroff`;
+  picket.fault.policy picket.host.port picket.host.poweroff`;
 
 /** The action key of each board signal, and its limit key if it has a threshold. */
 const FAULTS = SIGNALS.flatMap((signal) => {
