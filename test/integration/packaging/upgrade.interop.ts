@@ -110,6 +110,29 @@ for (const release of RELEASES_TO_RUN) {
       });
     }
 
+    for (const older of isBefore(release, '0.6.0') ? [] : ['followers', 'observer']) {
+      test(`an observer leaves a silent leader before syncLimit, with older ${older}`, async (t) => {
+        const main = new Map<number, string>();
+        const ensemble = await PicketEnsemble.start(4, { main, observers: 1, syncLimit: 1000 });
+        t.after(() => ensemble.stop());
+        const first = await awaitLeader(ensemble);
+        for (const sid of older === 'observer' ? [4] : SIDS.filter((it) => it !== first)) {
+          await ensemble.kill(sid);
+          main.set(sid, buildReleased(release).main);
+          await ensemble.restart(sid);
+        }
+        const observedLeader = async (): Promise<number | undefined> =>
+          JSON.parse(await fourLetter(ensemble.server(4).clientPort, 'brds')).leaderSid ??
+          undefined;
+        const leader = await until('the observer to serve', WAIT_MS, observedLeader);
+        await ensemble.kill(leader, 'SIGSTOP');
+        await until('the observer to join the next leader', WAIT_MS, async () => {
+          return ((await observedLeader()) ?? leader) !== leader;
+        });
+        await ensemble.kill(leader);
+      });
+    }
+
     test('a member that was off while the others were upgraded rejoins with their id', async (t) => {
       const main = new Map(SIDS.map((sid) => [sid, buildReleased(release).main]));
       const ensemble = await PicketEnsemble.start(3, { main });
