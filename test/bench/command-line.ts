@@ -23,6 +23,21 @@ export function parseRounds(text: string, min = 1): number {
   throw new Error(`--rounds must be a whole number of at least ${min}, not '${text}'`);
 }
 
+/** No names select everything. */
+export function select<T>(
+  noun: string,
+  choices: Readonly<Record<string, T>>,
+  names: string[],
+): T[] {
+  const known = Object.keys(choices);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new Error(`'${unknown}' is not a ${noun}; choose from ${known.join(', ')}`);
+  return Object.entries(choices).flatMap(([name, choice]) =>
+    names.length === 0 || names.includes(name) ? [choice] : [],
+  );
+}
+
 /** Reports a failure without a stack trace, and exits with `exitCode`. */
 export async function runMain(main: () => Promise<void>, exitCode = 1): Promise<void> {
   try {

@@ -5,6 +5,7 @@ import {
   BASELINE,
   computeSpeedup,
   measuredFigures,
+  medianOf,
   PICKET_KIND,
   pairedSpeedups,
   type Results,
@@ -102,4 +103,14 @@ function formatRatio(results: Results, figure: FigureId): string {
 export function formatRange(values: readonly number[]): string {
   if (values.length < 2) return '';
   return ` (${formatNumber(Math.min(...values))}–${formatNumber(Math.max(...values))})`;
+}
+
+/** The median and range of the rounds that finished. Infinity stands for one that did not. */
+export function formatRounds(values: readonly number[], rounds: number): string {
+  const finished = values.filter(Number.isFinite);
+  const median = medianOf(finished);
+  if (median === undefined) return values.length === 0 ? '–' : 'not finished';
+  const range = new Set(finished).size > 1 ? formatRange(finished) : '';
+  const share = finished.length < rounds ? `; ${finished.length} of ${rounds} finished` : '';
+  return `${formatNumber(median)}${range}${share}`;
 }

@@ -1,8 +1,6 @@
 /** The conditions of `bench-field`, and how one round of each is measured. */
-import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { epochOf } from '../../../node/core/zxid.ts';
 import type { Boards } from '../../../node/lab/boards/boards.ts';
 import type { Program } from '../../../node/lab/boards/faults.ts';
 import { addressOf, growTree } from '../../../node/lab/run/lab-tree.ts';
@@ -19,7 +17,8 @@ import { until } from '../../helpers/system/processes.ts';
 import { computeGap } from '../failover-gap.ts';
 import { awaitWrites, startWriters, WRITES_AFTER } from '../failover-round.ts';
 import { formatNumber } from '../table.ts';
-import { FieldClient, limitToUsualSpeeds, SIDS, USUAL_SPEEDS } from './ensemble.ts';
+import { countEvents, FieldClient, read, repeat, write } from './client.ts';
+import { limitToUsualSpeeds, SIDS, USUAL_SPEEDS } from './ensemble.ts';
 
 export interface Condition {
   readonly title: string;
@@ -238,7 +237,7 @@ async function failLeader(boards: Boards, kind: 'hang' | 'kill'): Promise<number
 }
 
 async function connect({ boards, clients }: Round, sids: readonly number[]): Promise<FieldClient> {
-  const client = new FieldClient(boards, sids);
+  const client = new FieldClient(sids.map((sid) => addressOf(boardOf(boards, sid))).join());
   clients.push(client);
   await read(client);
   return client;
@@ -246,42 +245,6 @@ async function connect({ boards, clients }: Round, sids: readonly number[]): Pro
 
 function connectToEach(round: Round): Promise<FieldClient[]> {
   return Promise.all(SIDS.map((sid) => connect(round, [sid, ...otherSids(sid)])));
-}
-
-function read(client: FieldClient) {
-  return client.call((it) => it.getData('/'));
-}
-
-/** Returns the epoch of the write. */
-async function write(client: FieldClient): Promise<number> {
-  const stat = await client.call((it) => it.setData('/', randomBytes(100)));
-  assert.ok(stat, 'the ensemble accepts no writes');
-  return epochOf(stat.mzxid);
-}
-
-/** Returns how long the slowest call took. */
-async function repeat(
-  clients: readonly FieldClient[],
-  forMs: number,
-  intervalMs: number,
-  call: (client: FieldClient) => Promise<unknown>,
-): Promise<number> {
-  const endMs = performance.now() + forMs;
-  let slowestMs = 0;
-  const loops = clients.map(async (client) => {
-    while (performance.now() < endMs) {
-      await delay(intervalMs);
-      const startMs = performance.now();
-      await call(client);
-      slowestMs = Math.max(slowestMs, performance.now() - startMs);
-    }
-  });
-  await Promise.all(loops);
-  return slowestMs;
-}
-
-function countEvents(clients: readonly FieldClient[], event: 'Disconnected' | 'Expired'): number {
-  return clients.flatMap(({ events }) => events).filter((it) => it === event).length;
 }
 
 /** The snapshots that these servers have begun to send. */

@@ -2,28 +2,19 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { hasCode } from '../../../node/client/client-error.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import type { SessionEvent } from '../../../node/client/zookeeper-session.ts';
-import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import type { Boards } from '../../../node/lab/boards/boards.ts';
 import type { Command } from '../../../node/lab/boards/commands.ts';
 import type { Program } from '../../../node/lab/boards/faults.ts';
 import { openBoards } from '../../../node/lab/boards/open-boards.ts';
-import { addressOf } from '../../../node/lab/run/lab-tree.ts';
 import { apacheClassPath } from '../../helpers/apache/apache.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
-import { boardOf } from '../../helpers/lab/lab-boards.ts';
 
 export const SIDS = [1, 2, 3];
 export const LAST_RELEASE = RELEASES.reduce((_, release) => release);
 /** In bytes per second: a class 10 card and Fast Ethernet. */
 export const USUAL_SPEEDS = { card: 10e6, link: 100e6 / 8 };
 
-/** Longer than any condition lasts. */
-const RETRY_MS_MAX = 360_000;
 const FLUSH_MS = 7;
-const SESSION_TIMEOUT_MS = 10_000;
 /** What the systemd unit allows on a board with 512 MB. */
 const MEMORY_BYTES = 382 * 1024 * 1024;
 
@@ -49,53 +40,10 @@ export async function limitToUsualSpeeds(boards: Boards): Promise<void> {
   await boards.inject({ kind: 'linkRate', sids: SIDS, bytesPerSecond: USUAL_SPEEDS.link });
 }
 
-/** A client that tries its boards in order, and replaces an expired session. */
-export class FieldClient {
-  readonly events: SessionEvent[] = [];
-  private readonly connectString: string;
-  private client: ZooKeeperClient;
-  private isClosed = false;
-
-  constructor(boards: Boards, sids: readonly number[]) {
-    this.connectString = sids.map((sid) => addressOf(boardOf(boards, sid))).join();
-    this.client = this.openSession();
-  }
-
-  /** Retries after a lost connection or session. Undefined if closed first, or after a limit. */
-  async call<T>(request: (client: ZooKeeperClient) => Promise<T>): Promise<T | undefined> {
-    const deadlineMs = performance.now() + RETRY_MS_MAX;
-    while (!this.isClosed && performance.now() < deadlineMs) {
-      if (this.client.state === 'CLOSED') this.client = this.openSession();
-      try {
-        await this.client.connect();
-        return await request(this.client);
-      } catch (error) {
-        if (!hasCode(error, ErrorCode.connectionLoss) && !hasCode(error, ErrorCode.sessionExpired))
-          throw error;
-      }
-    }
-    return undefined;
-  }
-
-  close(): void {
-    this.isClosed = true;
-    this.client.detach();
-  }
-
-  private openSession(): ZooKeeperClient {
-    return new ZooKeeperClient({
-      connectString: this.connectString,
-      sessionTimeoutMs: SESSION_TIMEOUT_MS,
-      shuffle: (hosts) => [...hosts],
-      onState: (event) => this.events.push(event),
-    });
-  }
-}
-
-function apacheCommand(configFile: string): Command {
+export function apacheCommand(configFile: string, heapMb = 500): Command {
   return [
     'java',
-    ...['-Xmx500m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'],
+    ...[`-Xmx${heapMb}m`, '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'],
     ...['-Djava.net.preferIPv4Stack=true', '-Dzookeeper.jmx.log4j.disable=true'],
     // Unconfigured, log4j would format every debug message.
     `-Dlog4j.configuration=${pathToFileURL(writeLogConfig(path.dirname(configFile)))}`,

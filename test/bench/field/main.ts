@@ -11,11 +11,11 @@ import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requi
 import { ZOOKEEPER_LINE } from '../../helpers/apache/versions.ts';
 import { softwareMissing } from '../../helpers/interop/software.ts';
 import { awaitLeader } from '../../helpers/lab/lab-boards.ts';
-import { log, parsePositive, parseRounds, print, runMain } from '../command-line.ts';
-import { medianOf } from '../results.ts';
-import { formatNumber, formatRange, toMarkdown } from '../table.ts';
+import { log, parsePositive, parseRounds, print, runMain, select } from '../command-line.ts';
+import { formatNumber, formatRounds, toMarkdown } from '../table.ts';
+import type { FieldClient } from './client.ts';
 import { type Condition, defineConditions, type Figures } from './conditions.ts';
-import { type FieldClient, LAST_RELEASE, openEnsemble } from './ensemble.ts';
+import { LAST_RELEASE, openEnsemble } from './ensemble.ts';
 
 const USAGE = `bench-field [${Object.keys(defineConditions(1)).join(' ')}]
   --rounds N       default: 3
@@ -76,17 +76,6 @@ await runMain(async () => {
   print(toMarkdown(rows));
 });
 
-/** No names select everything. */
-function select<T>(noun: string, choices: Readonly<Record<string, T>>, names: string[]): T[] {
-  const known = Object.keys(choices);
-  const unknown = names.find((name) => !known.includes(name));
-  if (unknown !== undefined)
-    throw new Error(`'${unknown}' is not a ${noun}; choose from ${known.join(', ')}`);
-  return Object.entries(choices).flatMap(([name, choice]) =>
-    names.length === 0 || names.includes(name) ? [choice] : [],
-  );
-}
-
 /** Prepares the rounds in turn, and measures them side by side. A failed round has no figures. */
 async function runRounds(condition: Condition, programs: readonly Program[]): Promise<Result[]> {
   const ensembles: Boards[] = [];
@@ -130,12 +119,7 @@ function toRows(
     const all = results
       .filter((it) => it.program === program)
       .flatMap((it) => it.figures[label] ?? []);
-    const finished = all.filter(Number.isFinite);
-    const median = medianOf(finished);
-    if (median === undefined) return all.length === 0 ? '–' : 'not finished';
-    const range = new Set(finished).size > 1 ? formatRange(finished) : '';
-    const share = finished.length < rounds ? `; ${finished.length} of ${rounds} finished` : '';
-    return `${formatNumber(median)}${range}${share}`;
+    return formatRounds(all, rounds);
   };
   return [
     [`**${title}**`, ...columns.map(() => '')],
