@@ -348,6 +348,10 @@ export const BENCHMARKS: Suites = {
     about: 'slow cards and weak links, beside ZooKeeper; root [CONDITION... --rounds N --help]',
     steps: ['bench/field/main'],
   },
+  'bench-scale': {
+    about: '3 to 30 members and distant sites, beside ZooKeeper; root [PART... --rounds N --help]',
+    steps: ['bench/scale/main'],
+  },
   'bench-page': { about: 'load time and cost of the web UI', steps: ['bench/page'] },
   'bench-mqtt': { about: 'speed and cost of the MQTT bridge', steps: ['bench/mqtt'] },
 };
