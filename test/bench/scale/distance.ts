@@ -4,7 +4,7 @@ import { until } from '../../helpers/system/processes.ts';
 import { countEvents, type FieldClient, read, repeat, write } from '../field/client.ts';
 import { medianOf } from '../results.ts';
 import type { ScaleEnsemble, Trial } from './ensemble.ts';
-import { startTrafficMeter } from './members.ts';
+import { IDLE_WINDOWS, startTrafficMeter } from './members.ts';
 import { DISTANT_MEMBERS } from './plan.ts';
 
 /** Server ids. B has the lowest, so that it makes a quorum with any server that is to lead. */
@@ -53,17 +53,14 @@ export async function measureObserver(trial: Trial): Promise<void> {
     await ensemble.start();
   }
   await delay(windowMs);
-  for (let round = 0; round < rounds; round += 1) {
-    const measurements = ensembles.map(async (ensemble) => {
-      const readKb = startTrafficMeter(ensemble, [REMOTE_SID]);
-      // A month magnifies every rare message.
-      await delay(3 * windowMs);
-      const { bothWaysKb, seconds } = readKb();
-      const gb = ((bothWaysKb / seconds) * SECONDS_PER_MONTH) / 1e6;
-      record(ensemble, 'Without clients', { 'uplink, GB a month': gb });
-    });
-    await Promise.all(measurements);
-  }
+  const idling = ensembles.map(async (ensemble) => {
+    const readKb = startTrafficMeter(ensemble, [REMOTE_SID]);
+    await delay(IDLE_WINDOWS * windowMs);
+    const { bothWaysKb, seconds } = readKb();
+    const gb = ((bothWaysKb / seconds) * SECONDS_PER_MONTH) / 1e6;
+    record(ensemble, 'Without clients', { 'uplink, GB a month': gb }, 1);
+  });
+  await Promise.all(idling);
   for (let round = 0; round < rounds; round += 1) {
     for (const outageMs of OUTAGES_MS) {
       const measurements = remotes.map(async ({ ensemble, uplink }) => {

@@ -20,7 +20,8 @@ export interface Trial {
   readonly members: number;
   readonly rounds: number;
   readonly windowMs: number;
-  record(ensemble: ScaleEnsemble, section: string, figures: Figures): void;
+  /** `rounds` is for figures that are not measured in every round. */
+  record(ensemble: ScaleEnsemble, section: string, figures: Figures, rounds?: number): void;
 }
 
 export interface Layout {

@@ -26,7 +26,7 @@ const USAGE = `bench-scale [${Object.keys(PARTS).join(' ')}]
   --against COMMIT  also measure this commit or release
   --standbys        Picket chooses its voters, as after picket init; by default, roles are fixed
   --rounds N        default: 3
-  --seconds N       per measurement, best a multiple of 5; default: 10
+  --seconds N       per measurement, and up to nine times that when idle; default: 10
   --node FILE       Picket's Node.js; default: the packaged one`;
 
 /** Three kinds of this size fit into the subnet of the virtual boards. */
@@ -110,7 +110,7 @@ async function runWorker(plan: Plan, env: NodeJS.ProcessEnv, samples: Sample[]):
   return code ?? 1;
 }
 
-function formatTable({ kinds, rounds }: Plan, part: Part, samples: readonly Sample[]): string {
+function formatTable({ kinds }: Plan, part: Part, samples: readonly Sample[]): string {
   const titles = kinds.map(({ title }) => title);
   const rows = [[PARTS[part], ...titles]];
   for (const section of new Set(samples.flatMap((it) => (it.part === part ? it.section : [])))) {
@@ -119,6 +119,7 @@ function formatTable({ kinds, rounds }: Plan, part: Part, samples: readonly Samp
     for (const label of new Set(own.flatMap(({ figures }) => Object.keys(figures)))) {
       const valuesOf = (kind: string): number[] =>
         own.filter((it) => it.kind === kind).flatMap(({ figures }) => figures[label] ?? []);
+      const rounds = own.find(({ figures }) => label in figures)?.rounds ?? 0;
       rows.push([label, ...titles.map((kind) => formatRounds(valuesOf(kind), rounds))]);
     }
   }

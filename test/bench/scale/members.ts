@@ -1,12 +1,12 @@
 /** What an ensemble costs as it grows: while idle, in a failover, and without a quorum. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { log } from '../command-line.ts';
 import { startCpuMeter } from '../process-usage.ts';
-import { medianOf } from '../results.ts';
 import type { ScaleEnsemble, Trial } from './ensemble.ts';
 import { countDials, readTraffic } from './network.ts';
 import type { Figures } from './plan.ts';
 
+/** Idle cost is one long mean, because a median would miss the rare reports to observers. */
+export const IDLE_WINDOWS = 9;
 /** The benchmark gives up on a failover that takes longer. */
 const FAILOVER_WINDOWS_MAX = 10;
 
@@ -18,22 +18,19 @@ interface Idle {
 
 export async function measureMembers(trial: Trial): Promise<void> {
   const { ensembles, members, rounds, windowMs } = trial;
-  const record = (ensemble: ScaleEnsemble, figures: Figures): void =>
-    trial.record(ensemble, `${members} members`, figures);
+  const section = `${members} members`;
+  const record = (it: ScaleEnsemble, figures: Figures) => trial.record(it, section, figures);
   for (const ensemble of ensembles) await ensemble.start();
   await delay(2 * windowMs);
 
-  // The idle rounds come first, because a restarted server would still be compiling.
-  const baselines = new Map(ensembles.map((it) => [it, [] as number[]]));
-  for (let round = 0; round < rounds; round += 1) {
-    const measurements = ensembles.map(async (ensemble) => {
-      const idle = await measureIdle(ensemble, windowMs);
-      if (idle === undefined) return log(`${ensemble.kind.title} had an election while idle`);
-      baselines.get(ensemble)?.push(idle.survivorsKbPerSecond);
-      record(ensemble, idle.figures);
-    });
-    await Promise.all(measurements);
-  }
+  // This comes first, because a restarted server would still be compiling.
+  const baselines = await Promise.all(
+    ensembles.map(async (ensemble) => {
+      const { figures, survivorsKbPerSecond } = await measureIdle(ensemble, windowMs);
+      trial.record(ensemble, section, figures, 1);
+      return [ensemble, survivorsKbPerSecond] as const;
+    }),
+  );
 
   for (let round = 0; round < rounds; round += 1) {
     if (round > 0) {
@@ -41,11 +38,8 @@ export async function measureMembers(trial: Trial): Promise<void> {
       await delay(windowMs / 2);
     }
     // In turn, because a failover that lacks CPU time needs more attempts.
-    for (const [ensemble, rates] of baselines) {
-      const idleKbPerSecond = medianOf(rates);
-      if (idleKbPerSecond === undefined) throw new Error('no round was idle: use a quiet machine');
+    for (const [ensemble, idleKbPerSecond] of baselines)
       record(ensemble, await measureFailover(ensemble, windowMs, idleKbPerSecond));
-    }
     await Promise.all(ensembles.map(async (it) => record(it, await measureNoQuorum(it, windowMs))));
   }
 }
@@ -62,8 +56,7 @@ export function startTrafficMeter(ensemble: ScaleEnsemble, sids: readonly number
   };
 }
 
-/** Undefined if there was an election. */
-async function measureIdle(ensemble: ScaleEnsemble, windowMs: number): Promise<Idle | undefined> {
+async function measureIdle(ensemble: ScaleEnsemble, windowMs: number): Promise<Idle> {
   const roles = await ensemble.awaitRoles();
   const readZxid = async () => (await ensemble.report(roles.leader[0] ?? 0))?.zxid;
   const zxid = await readZxid();
@@ -79,10 +72,11 @@ async function measureIdle(ensemble: ScaleEnsemble, windowMs: number): Promise<I
         return { role, kb: bothWaysKb / serverSeconds, cpuMs: readCpuMs() / serverSeconds };
       };
     });
-  await delay(windowMs);
+  await delay(windowMs * (roles.observer.length > 0 ? IDLE_WINDOWS : IDLE_WINDOWS / 3));
   const { sentKb, seconds } = readTotal();
   const rates = meters.map((read) => read());
-  if ((await readZxid()) !== zxid) return undefined;
+  if ((await readZxid()) !== zxid)
+    throw new Error(`${ensemble.kind.title} had an election while idle: use a quiet machine`);
   const followerKb = rates.find(({ role }) => role === 'follower')?.kb ?? 0;
   return {
     figures: Object.fromEntries([

@@ -37,4 +37,6 @@ export interface Sample {
   readonly section: string;
   readonly kind: string;
   readonly figures: Figures;
+  /** How many samples of these figures a complete run has. */
+  readonly rounds: number;
 }

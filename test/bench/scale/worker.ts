@@ -41,8 +41,8 @@ async function run(
   const ensembles = plan.kinds
     .map((kind, index) => new ScaleEnsemble(kind, layout, firstBoard(index)))
     .reverse();
-  const record: Trial['record'] = ({ kind }, section, figures) => {
-    const sample: Sample = { part, section, kind: kind.title, figures };
+  const record: Trial['record'] = ({ kind }, section, figures, planned = rounds) => {
+    const sample: Sample = { part, section, kind: kind.title, figures, rounds: planned };
     process.send?.(sample, () => undefined);
   };
   try {
