@@ -78,6 +78,13 @@ export class ChangeRing {
     return this.last;
   }
 
+  /** Estimates the share of the ring's capacity that the changes from `seq` on take. */
+  shareFrom(seq: number): number {
+    const count = Math.max(1, this.endSeq - this.firstSeq);
+    const usedShare = Math.max(count / this.countMax, this.byteCount / this.bytesMax);
+    return (usedShare * (this.endSeq - seq)) / count;
+  }
+
   /** The last change of an ACL since a leadership began at `zxid`, or else `zxid`. */
   lastAclZxid(zxid: Zxid): Zxid {
     return Math.max(this.aclZxid, zxid);

@@ -1,6 +1,6 @@
 /**
  * Generates the leader's messages on demand and in order: the retained state of each change, then
- * its event. During a resync, these alternate with the state messages of a walk of the whole tree.
+ * its event. During a resync, a walk of the whole tree uses the capacity that the changes leave.
  *
  * A value message holds only the znode's data, not its path, so the cleanup in orphan-sweep.ts can
  * find it only through the znode's state message. A value is therefore published after that state,
@@ -30,8 +30,12 @@ import {
   valueTopic,
 } from './topics.ts';
 
-/** The walk yields to the event loop after this many consecutive znodes outside the filter. */
+/** The walk yields to the event loop after this many consecutive skipped znodes. */
 const SKIPS_MAX = 256;
+/** Under overload, the resync still gets one item after this many of the stream. */
+const STREAM_RUN_MAX = 15;
+/** It gives that up while unpublished changes take this share of the ring, to avoid an overflow. */
+const BACKLOG_SHARE_MAX = 3 / 4;
 
 export interface PublishItem {
   /** Empty for a marker, which is not published and only carries `completes`. */
@@ -73,7 +77,10 @@ export class PublishItems {
   private pending: PublishItem | undefined;
   private walk: Iterator<ZnodeState> | undefined;
   private marker: PublishItem | undefined;
-  private prefersWalk = false;
+  /** Changes were lost after the walk began, so a whole new walk must follow it. */
+  private isWalkOutdated = false;
+  /** The items of the stream since the resync's last turn. */
+  private streamRun = 0;
   /** The walk publishes state at least this new, so older changes need only an event. */
   private walkCoversTo: Zxid = 0;
   /** The evicted events that go before a resync event: those after `after`, up to `toZxid`. */
@@ -93,6 +100,13 @@ export class PublishItems {
 
   get isWalking(): boolean {
     return this.walk !== undefined;
+  }
+
+  /** Whether the walk or the sweep may send an item. They can wait, but changes get evicted. */
+  get isResyncDue(): boolean {
+    const { ring } = this.options;
+    if (this.next >= ring.end) return true;
+    return this.streamRun >= STREAM_RUN_MAX && ring.shareFrom(this.next) < BACKLOG_SHARE_MAX;
   }
 
   streamAfter(zxid: Zxid, chain: ChainLink): void {
@@ -131,8 +145,7 @@ export class PublishItems {
     reason: string,
     from: Zxid | undefined,
   ): PublishItem {
-    const { base, ring, source } = this.options;
-    this.end();
+    const { base, ring } = this.options;
     if (this.replay !== undefined) this.replay.toZxid = zxid;
     this.streamAfter(zxid, { stream: link.stream, previous: endOf(zxid) });
     this.pending = {
@@ -141,7 +154,9 @@ export class PublishItems {
       isRetained: false,
       chain: this.chain,
     };
-    this.walk = source.nodes()[Symbol.iterator]();
+    // A walk that started over at each overflow would never reach the end of the tree.
+    if (this.walk === undefined) this.restartWalk();
+    else this.isWalkOutdated = true;
     this.marker = createMarker(zxid);
     this.walkCoversTo = Math.max(zxid, ring.lastZxid ?? 0);
     return this.marker;
@@ -152,10 +167,10 @@ export class PublishItems {
     const { pending } = this;
     this.pending = undefined;
     if (pending !== undefined) return pending;
-    // Alternate, so that changes are not evicted from the ring unpublished during a long walk.
-    this.prefersWalk = !this.prefersWalk;
-    if (this.prefersWalk) return this.takeFromWalk() ?? this.takeFromStream();
-    return this.takeFromStream() ?? this.takeFromWalk();
+    const walked = this.isResyncDue ? this.takeFromWalk() : undefined;
+    if (walked !== undefined) return walked;
+    this.streamRun += 1;
+    return this.takeFromStream();
   }
 
   /** Clears the retained messages of a znode. Call it only while nothing is pending. */
@@ -169,6 +184,7 @@ export class PublishItems {
 
   clearOrphan(path: string, kind: RetainedKind | 'lock'): PublishItem {
     const { base } = this.options;
+    this.streamRun = 0;
     return kind === 'state' ? this.clear(path) : createClearing(pathToTopic(base, kind, path));
   }
 
@@ -202,17 +218,32 @@ export class PublishItems {
     this.pending = undefined;
   }
 
+  private restartWalk(): void {
+    this.walk?.return?.();
+    this.walk = this.options.source.nodes()[Symbol.iterator]();
+    this.isWalkOutdated = false;
+  }
+
   private takeFromWalk(): PublishItem | undefined {
     const { ring, filter } = this.options;
-    for (let skips = 0; this.walk !== undefined && skips < SKIPS_MAX; skips += 1) {
+    if (this.walk === undefined) return undefined;
+    this.streamRun = 0;
+    // Once the stream has caught up, the new walk is likely to be the last.
+    if (this.isWalkOutdated && this.next >= ring.end) this.restartWalk();
+    for (let skips = 0; skips < SKIPS_MAX; skips += 1) {
       const step = this.walk.next();
+      if (step.done && this.isWalkOutdated) {
+        this.restartWalk();
+        continue;
+      }
       if (step.done) {
         this.walk = undefined;
         return this.marker;
       }
       const node = step.value;
       const { path } = node;
-      if (!filter.isSelected(path)) continue;
+      // The stream publishes new znodes, which may be created faster than the walk could follow.
+      if (!filter.isSelected(path) || node.stat.czxid > this.walkCoversTo) continue;
       return this.buildRetainedItems(node, { path, zxid: (ring.lastZxid ?? 0) + 1, index: 0 });
     }
     return undefined;

@@ -465,7 +465,8 @@ export class Publisher {
     if (this.mustClaim || (isCursorDue && this.ackedSinceCursor >= limits.cursorEveryChanges)) {
       return this.cursor(isResyncing);
     }
-    const orphan = this.items.hasPending ? undefined : this.sweep.takeOrphan();
+    const mayClear = !this.items.hasPending && this.items.isResyncDue;
+    const orphan = mayClear ? this.sweep.takeOrphan() : undefined;
     if (orphan !== undefined) return this.items.clearOrphan(orphan.path, orphan.kind);
     // `takeOrphan` ends the sweep if the remaining orphans' znodes have been recreated. Run again
     // to publish the cursor that marks the end of the resync.

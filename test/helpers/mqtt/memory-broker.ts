@@ -18,6 +18,9 @@ export class MemoryBroker {
   drops: (topic: string, payload: string) => boolean = () => false;
   /** A subscription gets at most this many retained messages. */
   listingMax = Number.POSITIVE_INFINITY;
+  /** The time until a packet is acknowledged, and the limit on unacknowledged messages. */
+  roundTripMs = 1;
+  inFlightMax = Number.POSITIVE_INFINITY;
   private readonly connections = new Map<LinkEvents, Set<string>>();
 
   get events(): ReceivedEvent[] {
@@ -89,9 +92,15 @@ export class MemoryBroker {
 
   createLink(events: LinkEvents): BrokerLink {
     const filters = new Set<string>();
-    const later = (action?: () => void): void => void this.clock.after(1, () => action?.());
+    const later = (action?: () => void): void =>
+      void this.clock.after(this.roundTripMs, () => action?.());
+    let inFlight = 0;
+    const hasCapacity = (): boolean => inFlight < this.inFlightMax;
     return {
-      ...{ isUp: true, hasCapacity: true, problem: '', protocolVersion: 4 },
+      ...{ isUp: true, problem: '', protocolVersion: 4 },
+      get hasCapacity() {
+        return hasCapacity();
+      },
       messageBytesMax: Number.POSITIVE_INFINITY,
       start: () => {
         this.connections.set(events, filters);
@@ -99,7 +108,11 @@ export class MemoryBroker {
       },
       publish: (topic, payload, isRetained, onAck) => {
         this.publish(topic, Buffer.from(payload).toString('latin1'), isRetained);
-        later(onAck);
+        inFlight += 1;
+        later(() => {
+          inFlight -= 1;
+          onAck?.();
+        });
       },
       subscribe: (filter, _qos, onDone) => {
         filters.add(filter);
