@@ -55,6 +55,8 @@ export interface ZooKeeperClientOptions {
   readonly env?: Environment;
   /** If set, the client records a reconfigured ensemble's members here and also tries them. */
   readonly serverList?: ServerList | undefined;
+  /** Whether the client may now leave a learned server for a named one. Default: never. */
+  readonly mayReturn?: () => boolean;
   /** The order in which servers are tried. Default: random. */
   readonly shuffle?: <T>(hosts: readonly T[]) => readonly T[];
 }

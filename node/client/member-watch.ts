@@ -7,34 +7,36 @@ import type { Request } from '../core/request/requests.ts';
 import type { JuteReader } from '../jute/reader.ts';
 import { decodeGetDataReply } from '../jute/reply-decoder.ts';
 import type { HostPort } from './connect-string.ts';
-import type { Environment } from './environment.ts';
 import { sendFourLetterWord } from './four-letter-word.ts';
-import type { ServerList } from './server-list.ts';
-import type { Dial } from './transport.ts';
+import {
+  NamedServerSearch,
+  type NamedServerSearchOptions,
+  PROBE_TIMEOUT_MS,
+} from './named-server-search.ts';
 
 /** The membership znode, which is outside every chroot. */
 export const CONFIG_PATH = '/zookeeper/config';
 
-export interface MemberWatchOptions {
-  readonly servers: ServerList;
-  readonly dial: Dial;
-  readonly env: Environment;
+export interface MemberWatchOptions extends NamedServerSearchOptions {
   /** Sends a request on the current connection. */
   readonly send: (request: Request, onReply: (err: number, body: JuteReader) => void) => void;
-  /** Receives the servers in the order in which to try them. */
-  readonly onChange: (hosts: readonly HostPort[]) => void;
 }
-
-const PROBE_TIMEOUT_MS = 5_000;
 
 export class MemberWatch {
   private readonly options: MemberWatchOptions;
+  private readonly search: NamedServerSearch;
   private server: HostPort | undefined;
   private isWatching = false;
   private probes: AbortController | undefined;
 
   constructor(options: MemberWatchOptions) {
     this.options = options;
+    this.search = new NamedServerSearch(options);
+  }
+
+  /** The named servers that are serving while the client is connected to a learned one. */
+  get betterServers(): ReadonlySet<HostPort> {
+    return this.search.found;
   }
 
   /** Call with the server after each handshake, and without one when the connection has ended. */
@@ -42,6 +44,15 @@ export class MemberWatch {
     this.server = server;
     this.isWatching = false;
     this.probes?.abort();
+    this.search.stop();
+  }
+
+  /** Call before `setServer` if the connection ends because its server is silent. */
+  onSilence(): void {
+    const { servers, onChange } = this.options;
+    if (this.server === undefined || !servers.hasMembers) return;
+    servers.setSilent(this.server, true);
+    onChange(servers.ordered(this.server));
   }
 
   /** Reads the members and sets the watch, unless it is already set on this connection. */
@@ -69,6 +80,7 @@ export class MemberWatch {
     servers.updateMembers(data.toString(), server);
     if (!hadMembers && !servers.hasMembers) return;
     onChange(servers.ordered(server));
+    this.search.start(server);
     this.probes?.abort();
     this.probes = new AbortController();
     for (const member of servers.unconfirmed) {
@@ -80,6 +92,7 @@ export class MemberWatch {
         this.probes?.abort();
         servers.confirmMembers();
         onChange(servers.ordered(server));
+        this.search.start(server);
       });
     }
   }

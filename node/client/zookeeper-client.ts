@@ -107,6 +107,7 @@ export class ZooKeeperClient {
         options.dial ?? createDial({ tls: options.tls, sasl: options.sasl, callerRetries: true }),
       hosts: options.shuffle?.(hosts) ?? shuffleItems(hosts, env.random),
       serverList: options.serverList,
+      mayReturn: options.mayReturn,
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.canBeReadOnly ?? false,
       expiresWithoutContact: options.expiresWithoutContact ?? false,

@@ -59,6 +59,7 @@ export interface SessionOptions {
   readonly dial: Dial;
   readonly hosts: readonly HostPort[];
   readonly serverList?: ServerList | undefined;
+  readonly mayReturn: (() => boolean) | undefined;
   readonly sessionTimeoutMs: number;
   readonly canBeReadOnly: boolean;
   readonly expiresWithoutContact: boolean;
@@ -187,6 +188,7 @@ export class ZooKeeperSession {
         dial,
         env,
         send: (request, onReply) => this.sendInternalRequest(request, onReply),
+        lastZxidSeen: () => this.lastZxidSeen,
         onChange: (hosts) => rotation.replace(hosts),
       });
     this.monitor =
@@ -485,6 +487,15 @@ export class ZooKeeperSession {
     if (err === ErrorCode.sessionClosedRequireSaslAuth && !this.isDone) {
       this.failLogin(new LoginRequiredError(this.connection?.server));
     }
+    this.returnToNamedServer();
+  }
+
+  /** Runs after each reply, which is when a busy client is most likely to have nothing in flight. */
+  private returnToNamedServer(): void {
+    const better = this.memberWatch?.betterServers;
+    if (!better?.size || this.closing !== undefined || this.isReplaying) return;
+    const host = this.rotation.hosts.find((it) => better.has(it));
+    if (host !== undefined && this.options.mayReturn?.()) this.switchServer(host);
   }
 
   private onNotification(body: JuteReader): void {
@@ -516,6 +527,9 @@ export class ZooKeeperSession {
     const refusal = this.noteRefusal(connection.server, reason);
     if (refusal !== undefined) return this.failLogin(refusal);
     this.readWriteSearch.stop();
+    const silenceMs = this.env.nowMs() - connection.receivedAtMs;
+    if (silenceMs > this.grantedTimeoutMs * SESSION_TIMING.client.ping)
+      this.memberWatch?.onSilence();
     this.memberWatch?.setServer(undefined);
     this.connection = undefined;
     const wasConnected = this.isConnected;

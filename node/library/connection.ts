@@ -234,6 +234,10 @@ export class Connection {
       dial: this.dial,
       env: this.env,
       serverList: options.learnServers === false ? undefined : this.serverList,
+      // A shorter distance is not worth the risk to a lock's lease or to the outcome of a write.
+      mayReturn: () =>
+        [...this.holders].every(({ isLost }) => isLost) &&
+        !(this.session.client.isBusy && this.queue.hasUnansweredWrite),
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.allowReadOnly ?? false,
       requestBytesMax: options.requestBytesMax ?? REQUEST_BYTES_MAX_DEFAULT,

@@ -379,7 +379,9 @@ export class SimBoard {
   private get srvrText(): string {
     if (this.peer?.peer.isServing !== true || this.peer.peer.isLagging)
       return 'not currently serving requests';
-    return `Zookeeper version: 3.9\nMode: ${this.peer.role === 'leading' ? 'leader' : 'follower'}`;
+    const mode = this.peer.role === 'leading' ? 'leader' : 'follower';
+    const zxid = this.peer.replica.tree.lastZxid.toString(16);
+    return `Zookeeper version: 3.9\nZxid: 0x${zxid}\nMode: ${mode}`;
   }
 
   private halt(process: number, lastHalt: HaltRecord): void {

@@ -4,6 +4,7 @@ import net from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
 import { formatHostPort, parseConnectString } from '../../../node/client/connect-string.ts';
 import { ServerList } from '../../../node/client/server-list.ts';
+import { type Dial, dialTcp } from '../../../node/client/transport.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -13,10 +14,12 @@ import { statOf } from '../../../node/core/tree/table/znode.ts';
 import { writeGetDataReply, writeIntReply } from '../../../node/jute/replies.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
+import { ScriptedServer } from '../../helpers/clients/scripted-server.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const DATA_CHANGED = 3;
 
+/** An empty line stands for an id that is not a member. */
 function configOf(lines: readonly string[], version = '100000005'): string {
   return `${lines.map((line, i) => `server.${i + 1}=${line}\n`).join('')}version=${version}`;
 }
@@ -51,7 +54,7 @@ describe('the server list', () => {
 
   it('takes the TLS port from the connect string, unless the listed port is the one in use', () => {
     const text = configOf(['a:1:2;127.0.0.1:7', 'b:1:2;8']);
-    assert.deepEqual(orderAfter('a:99', [text], true), ['b:99', 'a:99']);
+    assert.deepEqual(orderAfter('a:99', [text], true), ['a:99', 'b:99']);
     assert.deepEqual(orderAfter('a:7', [text], true), ['a:7', 'b:8']);
     assert.deepEqual(orderAfter('a:99', [configOf(['b:1:2;8;c:9'])], true), ['a:99', 'c:9']);
   });
@@ -63,10 +66,22 @@ describe('the server list', () => {
     }
   });
 
-  it('puts the members first only if they are reachable, and drops no configured server', () => {
-    const texts = [configOf(['a:1:2;7'], '0'), configOf(['b:1:2;7']), configOf(['c:1:2;7'])];
+  it('puts a removed server last if the members are reachable, and never drops it', () => {
+    const texts = [
+      configOf(['a:1:2;7'], '0'),
+      configOf(['', 'b:1:2;7']),
+      configOf(['', 'c:1:2;7']),
+    ];
     assert.deepEqual(orderAfter('a:7', texts), ['c:7', 'a:7']);
     assert.deepEqual(orderAfter('nat:1,nat:2', texts), ['nat:2', 'nat:1', 'c:7']);
+  });
+
+  it('puts named servers first, including the current one and those that were added again', () => {
+    const all = configOf(['a:1:2;7', 'b:1:2;7', 'c:1:2;7']);
+    const withoutB = configOf(['a:1:2;7', '', 'c:1:2;7']);
+    assert.deepEqual(orderAfter('a:7,B:7', [all]), ['B:7', 'a:7', 'c:7']);
+    assert.deepEqual(orderAfter('a:7,b:7', [all, withoutB]), ['a:7', 'c:7', 'b:7']);
+    assert.deepEqual(orderAfter('a:7,b:7', [all, withoutB, all]), ['b:7', 'a:7', 'c:7']);
   });
 });
 
@@ -89,9 +104,13 @@ describe('a client with a server list', { timeout: 30_000 }, () => {
     return { client, connection, events, server, serverList };
   }
 
-  async function answerRead(connection: FakeConnection, text: string | number): Promise<void> {
+  async function answerRead(
+    connection: FakeConnection,
+    text: string | number,
+    watch = true,
+  ): Promise<void> {
     const { xid, request } = await connection.next();
-    assert.deepEqual(request, { type: OpCode.getData, path: CONFIG_PATH, watch: true });
+    assert.deepEqual(request, { type: OpCode.getData, path: CONFIG_PATH, watch });
     if (typeof text === 'number') return connection.reply(xid, text);
     const stat = statOf(new DataTree().get(CONFIG_PATH) ?? assert.fail());
     connection.send((writer) => writeGetDataReply(writer, xid, 1, Buffer.from(text), stat));
@@ -107,7 +126,7 @@ describe('a client with a server list', { timeout: 30_000 }, () => {
     await answerRead(connection, configOf([`h:1:2;${server.address}`], '0'));
     await watching;
     connection.event(DATA_CHANGED, CONFIG_PATH);
-    await answerRead(connection, configOf([`h:1:2;${newcomer.address}`]));
+    await answerRead(connection, configOf(['', `h:1:2;${newcomer.address}`]));
     const deleted = client.delete('/a');
     connection.reply((await connection.next()).xid);
     await deleted;
@@ -121,6 +140,26 @@ describe('a client with a server list', { timeout: 30_000 }, () => {
     assert.deepEqual(events, []);
   });
 
+  it('does not retry a named server whose silence has ended the connection', async (t) => {
+    const [server, env] = [await FakeZooKeeper.start(), new ScriptedServer()];
+    const serverList = new ServerList(parseConnectString(server.address).hosts, false);
+    const dialed: number[] = [];
+    const dial: Dial = (address) => (dialed.push(address.port) > 1 ? env.dial : dialTcp)(address);
+    const client = new ZooKeeperClient({ connectString: server.address, serverList, env, dial });
+    t.after(() => Promise.all([client.detach(), server.stop()]));
+    const ready = Promise.all([client.connect(), client.getConfig()]);
+    await env.advance(0);
+    const connection = await server.connection();
+    connection.accept(30_000);
+    const text = configOf([`h:1:2;${server.address}`, 'b:1:2;7']);
+    await answerRead(connection, text, false);
+    await answerRead(connection, text);
+    await ready;
+    await until('the members', 20_000, () => serverList.hasMembers);
+    await env.advance(20_000);
+    assert.deepEqual(dialed.slice(1), [7]);
+  });
+
   it('reads nothing before a late login, and probes members of unknown reachability', async (t) => {
     const { client, connection, serverList } = await start(t);
     const member = net.createServer((socket) => socket.on('error', () => undefined).end('Mode'));
@@ -131,7 +170,7 @@ describe('a client with a server list', { timeout: 30_000 }, () => {
     assert.equal((await connection.next()).xid, Xid.auth);
     connection.reply(Xid.ping);
     await answerRead(connection, configOf([`127.0.0.1:1:2;${port}`]));
-    await until('the member to go first', 20_000, () => serverList.ordered()[0]?.port === port);
+    await until('the probe', 20_000, () => serverList.hasMembers && !serverList.unconfirmed.length);
   });
 
   it('watches again after the application has removed its own watch on the znode', async (t) => {
