@@ -27,6 +27,8 @@ export interface NoResponse {
 
 /** Total timeout for both four-letter words. */
 export const QUERY_TIMEOUT_MS = 2000;
+/** A `brds` response grows by up to a few kB with each member. */
+const RESPONSE_BYTES_MAX = 1024 * 1024;
 
 /** `signal` aborts the request once another server has given a sufficient response. */
 export async function queryServer(server: Endpoint, signal?: AbortSignal): Promise<StatusResponse> {
@@ -46,7 +48,8 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
   const query = async (word: string): Promise<string> => {
     const timeoutMs = deadlineMs - performance.now();
     if (timeoutMs <= 0 || signal?.aborted === true) return '';
-    const request = { ...server, timeoutMs, onError, onConnect, ...(signal && { signal }) };
+    const limits = { timeoutMs, bytesMax: RESPONSE_BYTES_MAX, ...(signal && { signal }) };
+    const request = { ...server, ...limits, onError, onConnect };
     return Buffer.from(await sendFourLetterWord(word, request), 'latin1').toString('utf8');
   };
   const boards = decodeBoards(await query('brds'));

@@ -15,6 +15,7 @@ import { LAGGING } from '../../../node/core/zab/leader/catch-up.ts';
 import { parseConfiguration } from '../../../node/core/zab/membership/parse-membership.ts';
 import { assess, queryMembers } from '../../../node/ensemble/ensemble-status.ts';
 import { judge } from '../../../node/ensemble/health/verdict.ts';
+import { queryServer } from '../../../node/ensemble/query-server.ts';
 import type { LocalBoard } from '../../../node/management/board/local-board.ts';
 import type { LocalServer } from '../../../node/management/board/local-server.ts';
 import type { Target } from '../../../node/management/connection/target.ts';
@@ -179,3 +180,14 @@ async function listen(t: TestContext): Promise<number> {
   t.after(() => server.close());
   return (server.address() as net.AddressInfo).port;
 }
+
+test('the report of the largest ensemble is read whole', async (t) => {
+  const boards = Array.from({ length: 129 }, (_, sid) =>
+    board(sid, { card: 'x'.repeat(300), reason: 'y'.repeat(300) }),
+  );
+  const view = boardsView({ askedSid: 1, leaderSid: 2, boards, mayFail: 1 });
+  const stub = await FourLetterStub.start({ boards: view });
+  t.after(() => stub.stop());
+  const response = await queryServer({ host: '127.0.0.1', port: stub.clientPort });
+  assert.equal(response.kind === 'boards' && response.boards.boards.length, 129);
+});
