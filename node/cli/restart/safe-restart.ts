@@ -6,6 +6,7 @@ import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
+import { ORDER_TIMEOUT_MS } from '../../core/boards/restart-turn.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryAny } from '../../ensemble/query-any.ts';
@@ -20,7 +21,7 @@ import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { findObstacle, isCounted, type Obstacle } from './readiness.ts';
 import { checkRestart } from './restart-checks.ts';
-import { isTransient, ORDER_TIMEOUT_MS, Turn } from './turn.ts';
+import { isTransient, Turn } from './turn.ts';
 
 export interface RestartOptions {
   /** Accept an outage. */

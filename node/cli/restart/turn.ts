@@ -10,6 +10,7 @@
  * the other kind after taking its own, so at most one proceeds.
  */
 import os from 'node:os';
+import { MARKER_PATH, MARKER_TIMEOUT_MS, TURN_PATH } from '../../core/boards/restart-turn.ts';
 import { type Client, isError, type Lock } from '../../library/index.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { toFailure } from '../../management/connection/failure.ts';
@@ -17,12 +18,6 @@ import type { EnsembleAccess } from '../../management/members/ensemble-access.ts
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CALL, ignoreFailure, VersionLease } from './version-lease.ts';
 
-export const TURN_PATH = '/zookeeper/picket-restart';
-export const MARKER_PATH = '/zookeeper/picket-stopping';
-/** A stop must be ordered this soon after its marker was requested, or not at all. */
-export const ORDER_TIMEOUT_MS = 5000;
-/** Also covers TimeoutStopSec of picket.service, and the time until the leader notices. */
-const MARKER_TIMEOUT_MS = ORDER_TIMEOUT_MS + 40_000;
 const REFUSALS = ['SystemError', 'QuotaExceeded', 'EphemeralOnLocalSession'] as const;
 const NAME_LENGTH_MAX = 100;
 

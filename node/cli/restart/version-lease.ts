@@ -4,10 +4,10 @@
  * anyone may end a lease whose version stands still.
  */
 
+import { LEASE_PATH } from '../../core/boards/restart-turn.ts';
 import { invariant } from '../../core/invariant.ts';
 import { type Client, isError, type Transaction } from '../../library/index.ts';
 
-const PATH = '/zookeeper';
 const RENEWAL_INTERVAL_MS = 10_000;
 export const CALL = { timeoutMs: 5000 };
 
@@ -30,7 +30,7 @@ export class VersionLease {
   }
 
   async isHeldByOther(): Promise<boolean> {
-    const znode = this.isTaken ? null : await this.client.get(PATH, { ...CALL, sync: true });
+    const znode = this.isTaken ? null : await this.client.get(LEASE_PATH, { ...CALL, sync: true });
     if (znode === null) return false;
     const { version } = znode.stat;
     if (this.seen?.version !== version)
@@ -75,7 +75,7 @@ export class VersionLease {
       invariant(this.seen !== undefined, 'a lease is read before it is written');
       const { version, data } = this.seen;
       for (let step = 0; step < steps; step += 1)
-        change.set(PATH, data, { version: version + step });
+        change.set(LEASE_PATH, data, { version: version + step });
       await change.commit(CALL);
       this.seen = { version: version + steps, data, atMs: performance.now() };
     });

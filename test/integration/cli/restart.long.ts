@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
-import { TURN_PATH } from '../../../node/cli/restart/turn.ts';
+import { TURN_PATH } from '../../../node/core/boards/restart-turn.ts';
 import { type Client, connect, isError } from '../../../node/library/index.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';

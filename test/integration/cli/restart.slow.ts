@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, test } from 'node:test';
-import { MARKER_PATH, TURN_PATH } from '../../../node/cli/restart/turn.ts';
 import { VersionLease } from '../../../node/cli/restart/version-lease.ts';
+import { MARKER_PATH, TURN_PATH } from '../../../node/core/boards/restart-turn.ts';
 import { type Client, connect } from '../../../node/library/index.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
