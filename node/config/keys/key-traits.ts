@@ -67,7 +67,7 @@ const TRAITS = {
   risky: [
     MEMBER,
     CLUSTER_KEY_FILE,
-    anyOf(`skipACL picket.(journal.packing|supervisor.port|voters|domain.*)
+    anyOf(`skipACL picket.(journal.packing|supervisor.port|voters|domain.*|leader.prefer)
       picket.mqtt.(url|passwordFile) reconfigEnabled data(Log)?Dir`),
   ],
 } satisfies Record<string, readonly RegExp[]>;

@@ -58,7 +58,7 @@ const SUPPORTED = `
   picket.cluster.tls portUnification quorum.auth.enableSasl
   picket.cluster.secondKeyFile picket.repair picket.scrub.intervalMs
   picket.voters picket.voters.eligible picket.voters.delayMs
-  picket.flash.ratedTerabytes picket.flash.dailyBudgetMb picket.domain.
+  picket.flash.ratedTerabytes picket.flash.dailyBudgetMb picket.domain. picket.leader.prefer
   picket.ups picket.mainsLost picket.supervisor.port picket.power.
   picket.fault.policy picket.host.port picket.host.poweroff`;
 
