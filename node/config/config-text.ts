@@ -37,6 +37,7 @@ export function sharedSettings(config: PeerConfig): SharedSettings {
     reconfigEnabled: config.reconfigEnabled,
     'picket.repair': config.repair.isEnabled,
     'picket.voters': config.voters.max || 'off',
+    'picket.leader.prefer': config.preferredDomain ?? NOT_SET,
     extendedTypesEnabled: config.extendedTypesEnabled,
     'picket.cluster.keyFile': presence(config.clusterKeyFile),
     'picket.cluster.tls': config.clusterTls,

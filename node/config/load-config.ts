@@ -10,7 +10,7 @@ import { availableMemory } from './available-memory.ts';
 import { ConfigError, WHOLE_FILE_KEY } from './config-error.ts';
 import { readDirectories } from './directories.ts';
 import { readAccess } from './keys/access-keys.ts';
-import { readDomains } from './keys/domain-keys.ts';
+import { readDomains, readPreferredDomain } from './keys/domain-keys.ts';
 import { readFaults } from './keys/fault-keys.ts';
 import { checkHostPort, readHost } from './keys/host-keys.ts';
 import { readHttp } from './keys/http-keys.ts';
@@ -159,6 +159,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     domains: readDomains(settings, membership, voters.max > 0, {
       installation: installationOf(text),
     }),
+    preferredDomain: readPreferredDomain(settings),
     reconfigEnabled,
     multiAddressEnabled,
     standaloneEnabled,

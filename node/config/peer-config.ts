@@ -165,6 +165,8 @@ export interface PeerConfig extends Membership {
   readonly sid: number;
   readonly isObserver: boolean;
   readonly domains: Domains;
+  /** The failure domain in which the leader should be, such as `site=home`. */
+  readonly preferredDomain: string | undefined;
   /** Whether clients may change the members. If so, the members in the journal override zoo.cfg. */
   readonly reconfigEnabled: boolean;
   /** Whether a reconfiguration keeps and accepts `server.N` lines with several addresses. */

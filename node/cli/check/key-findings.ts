@@ -13,12 +13,9 @@ import {
   readSecret,
   SECOND_CLUSTER_KEY,
 } from '../../config/secret-file.ts';
-import { queryServer } from '../../ensemble/query-server.ts';
 import { attempt } from '../../formats/optional-files.ts';
-import { CommandError } from '../../management/command/command-error.ts';
-import { boardAccessOf } from '../../management/connection/board-access.ts';
+import { queryRunningServer } from '../../management/checks/running-server.ts';
 import { secretFileOf } from '../../management/connection/client-logins.ts';
-import { resolveTarget } from '../../management/connection/target.ts';
 
 const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 
@@ -73,17 +70,4 @@ export function isKeyReplaced(
   if (!isReadable || running[0] === undefined || running.includes(SET)) return false;
   // In each step of a rotation, the first key is one that the server already accepts.
   return !running.includes(linePrints(config)[CLUSTER_KEY.key]);
-}
-
-async function queryRunningServer(config: PeerConfig): Promise<BrdsResponse | undefined> {
-  const context = { opensSession: false, board: boardAccessOf(config), warn: () => undefined };
-  try {
-    const [endpoint] = (await resolveTarget({}, context)).hosts;
-    const response = endpoint && (await queryServer(endpoint));
-    const isOwn = response?.kind === 'boards' && response.boards.askedSid === config.sid;
-    return isOwn ? response.boards : undefined;
-  } catch (error) {
-    if (error instanceof CommandError) return undefined;
-    throw error;
-  }
 }

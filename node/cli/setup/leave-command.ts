@@ -49,7 +49,7 @@ export interface LeaveOptions {
 const ENSEMBLE_KEYS = [
   ...['reconfigEnabled', 'standaloneEnabled', 'quorumListenOnAllIPs', 'db.autocreate'],
   ...['picket.cluster.tls', 'picket.cluster.keyFile', 'picket.cluster.secondKeyFile'],
-  ...['picket.repair', 'picket.voters', SUPER_DIGEST],
+  ...['picket.repair', 'picket.voters', 'picket.leader.prefer', SUPER_DIGEST],
 ];
 /** Long enough for an observer to become a standby after it has joined, or after an election. */
 const STANDBY_TIMEOUT_MS = 20_000;

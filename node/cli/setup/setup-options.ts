@@ -67,7 +67,7 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
 function addServerOptions(command: Command): Command {
   return command
     .option('--address <host>', 'HOST or HOST:2888:3888 of this board (default: HOSTNAME.local)')
-    .option('--domain <list>', "this board's rack and power supply, such as rack=a,power=ups1")
+    .option('--domain <list>', "this board's site, rack or supply, such as site=home,rack=a")
     .addOption(
       durationOption('--wait', 'how long the server may take to serve', '2m', 1000, HOUR_MS),
     );

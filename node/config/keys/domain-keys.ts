@@ -1,13 +1,14 @@
 /**
  * The `picket.domain.N` keys, which list the failure domains of server N:
  * `site=lisbon,rack=a,power=ups1`. The names are user-defined. Servers with the same name and value
- * share a domain.
+ * share a domain. `picket.leader.prefer` names one such domain.
  */
 import { type Domains, formatDomain, type Reader } from '../../core/boards/domains.ts';
 import { type ParsedMembership, parseSidOfKey } from '../membership.ts';
 import type { ServerSpec } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 
+export const PREFER_KEY = 'picket.leader.prefer';
 const PREFIX = 'picket.domain.';
 const SYNTAX_HINT = 'must be like site=lisbon,rack=a,power=ups1';
 /** Limited because names and values are included in every status response. */
@@ -33,6 +34,18 @@ export function readDomains(
   for (const { sid, text } of findSimilarDomains(domains, reader))
     settings.warn(`${PREFIX}${sid}`, text);
   return domains;
+}
+
+/** Returns the domain without spaces around its `=`. */
+export function readPreferredDomain(settings: Settings): string | undefined {
+  const text = settings.text(PREFER_KEY);
+  if (text === undefined) return undefined;
+  const parsed = parseDomains(text);
+  if (typeof parsed !== 'string' && parsed.size === 1) return [...parsed].flat().join('=');
+  const isOtherFlaw = typeof parsed === 'string' && /^[^=,]+=[^=,]+$/.test(text);
+  const hint = 'must name one failure domain of picket.domain.N, such as site=home or rack=a';
+  settings.problem(PREFER_KEY, isOtherFlaw ? parsed : hint);
+  return undefined;
 }
 
 /** Domains that differ only in case, quotes or separators, and so hide a shared supply or rack. */

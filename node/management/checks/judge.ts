@@ -10,6 +10,7 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import { keyOf } from '../../config/settings.ts';
 import { checkReconfigAccess } from './member-findings.ts';
 import { checkPortNumbers } from './port-findings.ts';
+import { checkPreferredDomain } from './preference-findings.ts';
 import { checkStores } from './store-findings.ts';
 
 const WHITELIST_KEY = '4lw.commands.whitelist';
@@ -26,13 +27,14 @@ const REFUSED_CODES: readonly ProblemId['code'][] = [
   'file-hidden',
 ];
 
-/** Adds the rules that `readConfig` cannot apply. None depends on the server's data or state. */
+/** Adds the rules that `readConfig` cannot apply. None needs the server or its data. */
 export async function checkFile(read: ConfigReadResult): Promise<void> {
   const words = unknownWordsWarning(read.config.fourLetterWhitelist);
   if (words !== undefined) read.settings.warn(WHITELIST_KEY, words.replace(/^\S+: /, ''));
   checkPortNumbers(read);
   await checkStores(read);
   checkReconfigAccess(read);
+  await checkPreferredDomain(read);
 }
 
 /** Whether the warning is a reason to refuse a change that gives its key this value. */

@@ -97,6 +97,15 @@ class Plans(unittest.TestCase):
         self.hosts['b3']['picket_settings'] = {'picket.sasl.jaasFile': '/own'}
         self.assertEqual(self.plan('site')['boards']['b3']['shared_files'], ['/secret.1'])
 
+    def test_sites_and_the_leader_preference_reach_every_board(self):
+        for name, variables in self.hosts.items():
+            variables.update(picket_site='home' if name == 'b1' else 'away',
+                             picket_settings={'picket.leader.prefer': 'site=home'})
+        keys = ('picket.leader.prefer', 'picket.domain.1', 'picket.domain.2')
+        for board in self.plan('site')['boards'].values():
+            self.assertEqual([dict(board['settings']).get(key) for key in keys],
+                             ['site=home', 'site=home', 'site=away'])
+
     def test_a_value_is_new_unless_a_member_has_it(self):
         self.found['b1']['settings'] = {**self.found['b1']['settings'], 'tickTime': '2'}
         self.found['b3'] = fresh(3)
