@@ -56,6 +56,7 @@ export function decodeBoardBody(bytes: Uint8Array): BoardReport {
     ends: readList(fields, 'ends').map((item) => readHalt(toFieldMap(item))),
     ...readStats(fields),
     ...(fields.has('voting') && { voting: readVoting(toFieldMap(fields.get('voting'))) }),
+    ...(fields.has('volunteersFor') && { volunteersFor: readText(fields, 'volunteersFor') }),
   };
 }
 

@@ -112,6 +112,7 @@ export class PeerWiring {
       boot: this.incarnation,
       clock: options.boardClock ?? clock,
       lastZxid: () => runtime.replica.tree.lastZxid,
+      znode: (name) => runtime.replica.tree.get(name),
       card: options.describeDisk ?? (() => ''),
       isEncrypted: () => (net() === null ? undefined : options.peerSecurity?.isEncrypted),
       facts: () => ({ ...options.facts?.(), ...describePowerSupply(runtime.monitor.state) }),

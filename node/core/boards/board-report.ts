@@ -44,6 +44,8 @@ export interface BoardReport extends BoardDetails {
   readonly stats?: ServerStats;
   /** Absent without `picket.voters`. */
   readonly voting?: VotingReport;
+  /** Its `picket.leader.prefer`, while it is a voter in that domain and fit to take over. */
+  readonly volunteersFor?: string;
 }
 
 /** The failure domains that a board's own zoo.cfg gives it. */

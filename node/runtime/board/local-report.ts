@@ -9,6 +9,7 @@ import {
   hasDurableStorage,
 } from '../../core/boards/board-report.ts';
 import type { KnownBoards } from './known-boards.ts';
+import type { PreferredLeader } from './preferred-leader.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
 import type { BoardReportsOptions } from './report-options.ts';
 import type { VoterReports } from './voter-reports.ts';
@@ -39,15 +40,22 @@ export class LocalReport {
   private readonly options: BoardReportsOptions;
   private readonly known: KnownBoards;
   private readonly voters: VoterReports;
+  private readonly preferred: PreferredLeader;
   localState = HEALTHY;
   rejoinWait: RejoinWait | null = null;
   /** Since when volatile storage has degraded this server. */
   private volatileSinceMs: number | null = null;
 
-  constructor(options: BoardReportsOptions, known: KnownBoards, voters: VoterReports) {
+  constructor(
+    options: BoardReportsOptions,
+    known: KnownBoards,
+    voters: VoterReports,
+    preferred: PreferredLeader,
+  ) {
     this.options = options;
     this.known = known;
     this.voters = voters;
+    this.preferred = preferred;
   }
 
   report(): BoardReport {
@@ -68,6 +76,7 @@ export class LocalReport {
       ...board,
       ...this.details,
       ...this.voters.reportFields,
+      ...this.preferred.reportFields,
       ends,
     };
   }

@@ -3,6 +3,7 @@
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
+import type { TurnZnode } from '../../core/boards/restart-turn.ts';
 import type { DataStatus } from '../../core/boards/self-care.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import type { CertificateExpiry } from '../../core/certificate-expiry.ts';
@@ -21,6 +22,7 @@ export interface BoardReportsOptions {
     | 'isObserver'
     | 'clientPort'
     | 'domains'
+    | 'preferredDomain'
     | 'clusterTls'
     | 'secureClientPort'
     | 'heartbeats'
@@ -28,6 +30,7 @@ export interface BoardReportsOptions {
   readonly zab: Pick<
     ZabPeer,
     | 'configurations'
+    | 'elections'
     | 'verifier'
     | 'leading'
     | 'leaderSid'
@@ -42,6 +45,7 @@ export interface BoardReportsOptions {
   readonly boot: string;
   readonly clock: Clock;
   readonly lastZxid: () => Zxid;
+  readonly znode: (path: string) => TurnZnode | undefined;
   /** Describes the disk that holds the journal. */
   readonly card: () => string;
   readonly volatileStorage?: string | undefined;

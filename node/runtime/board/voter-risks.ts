@@ -12,6 +12,7 @@ import {
 import { isQuorumWithout, toleratedFailures } from '../../core/boards/spare.ts';
 import type { HaltPermissions } from './halt-permissions.ts';
 import type { KnownBoards } from './known-boards.ts';
+import type { PreferredLeader } from './preferred-leader.ts';
 import type { BoardReportsOptions } from './report-options.ts';
 import type { VoterReports } from './voter-reports.ts';
 
@@ -28,17 +29,20 @@ export class VoterRisks {
   private readonly known: KnownBoards;
   private readonly voters: VoterReports;
   private readonly permissions: HaltPermissions;
+  private readonly preferred: PreferredLeader;
 
   constructor(
     options: BoardReportsOptions,
     known: KnownBoards,
     voters: VoterReports,
     permissions: HaltPermissions,
+    preferred: PreferredLeader,
   ) {
     this.options = options;
     this.known = known;
     this.voters = voters;
     this.permissions = permissions;
+    this.preferred = preferred;
   }
 
   /**
@@ -60,15 +64,19 @@ export class VoterRisks {
     );
   }
 
-  /** Ranks transfer candidates by health and shared failure domains; lower is better. */
+  /**
+   * Ranks transfer candidates by health and shared failure domains; lower is better. Those that the
+   * leader preference would choose come first, which saves a second transfer.
+   */
   ranks(): ReadonlyMap<number, number> {
     const { servers, sid: ownSid } = this.options.config;
     const sids = servers.map((server) => server.sid);
+    const preferred = this.preferred.successors();
     const ranks = new Map<number, number>();
     for (const { sid } of this.known.learners()) {
       const shared = sharedDomainCount(this.voters.domains, sids, ownSid, sid);
       const flaws = Number(!this.isHealthy(sid)) + Number(this.known.hasDamage(sid));
-      ranks.set(sid, shared + flaws * DEGRADED_PENALTY);
+      ranks.set(sid, shared + (preferred.includes(sid) ? -1 : flaws) * DEGRADED_PENALTY);
     }
     return ranks;
   }
