@@ -24,6 +24,7 @@ import { KnownBoards } from './known-boards.ts';
 import { type LocalBoardState, LocalReport } from './local-report.ts';
 import { Lockout } from './lockout.ts';
 import type { ConnectedServer } from './member-timers.ts';
+import { PreferredLeader } from './preferred-leader.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
 import type { BoardReportsOptions } from './report-options.ts';
 import { isReportDue, ViewSchedule } from './report-schedule.ts';
@@ -37,6 +38,7 @@ export class BoardReports {
   private readonly permissions: HaltPermissions;
   private readonly voters: VoterReports;
   private readonly known: KnownBoards;
+  private readonly preferred: PreferredLeader;
   private readonly local: LocalReport;
   private readonly risks: VoterRisks;
   private readonly lockout: Lockout;
@@ -61,8 +63,9 @@ export class BoardReports {
       onCommitted: () => this.refresh(),
     });
     this.known = new KnownBoards(options);
-    this.local = new LocalReport(options, this.known, this.voters);
-    this.risks = new VoterRisks(options, this.known, this.voters, this.permissions);
+    this.preferred = new PreferredLeader(options, this.known, (sid) => this.risks.isHealthy(sid));
+    this.local = new LocalReport(options, this.known, this.voters, this.preferred);
+    this.risks = new VoterRisks(options, this.known, this.voters, this.permissions, this.preferred);
     this.lockout = new Lockout(options, this.known, this.risks);
     this.damage = new DamageTransfer(options, this.known, this.risks);
     this.summaries = new BoardSummaries(options, this.known, this.local, this.risks);
@@ -234,8 +237,11 @@ export class BoardReports {
     const { isEncrypted, data } = this.options;
     const { state: dataState, reason, onRestart } = data?.() ?? {};
     this.damage.transferIfDamaged(dataState === 'damaged');
+    this.preferred.poll(() => this.local.report());
     const links = `${isEncrypted()} ${this.known.failedDials.map(({ sid }) => sid)}`;
-    const state = `${links} ${reason} ${onRestart} ${this.voters.reportFields.voting?.hasVote}`;
+    const { voting } = this.voters.reportFields;
+    const { volunteersFor } = this.preferred.reportFields;
+    const state = `${links} ${reason} ${onRestart} ${voting?.hasVote} ${volunteersFor}`;
     if (state !== this.reportedState) this.markChanged();
     this.reportedState = state;
     this.refresh();
