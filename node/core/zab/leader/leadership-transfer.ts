@@ -19,6 +19,7 @@
  * If too few followers support the packets, the leader steps down as soon as one follower has
  * every proposal. An election follows, in which the old leader votes but is not a candidate.
  */
+import { isPreferenceReason } from '../../boards/leader-preference.ts';
 import { counterOf, EPOCH_MAX, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { Successor } from '../messages.ts';
@@ -28,7 +29,7 @@ import type { LearnerHandler } from './learner-handler.ts';
 /**
  * Time for followers to get ready: a flush, and a connection with its handshakes. This peer keeps
  * serving meanwhile, whereas an election pauses writes. A requested transfer uses the shorter
- * limit; one caused by a reconfiguration uses the longer.
+ * limit; one for a reconfiguration or the preferred domain, which may be distant, uses the longer.
  */
 const PREPARE_MS = 2000;
 const URGENT_PREPARE_MS = 250;
@@ -49,6 +50,7 @@ export class LeadershipTransfer {
   private readonly promised = new Set<LearnerHandler>();
   hasStoppedProposing = false;
   private dueMs: number;
+  private requests = 0;
 
   /** `onReady` is called once this peer's promise is durable and it has dialed the successor. */
   constructor(
@@ -80,7 +82,10 @@ export class LeadershipTransfer {
     return this.dueMs;
   }
 
+  /** Call on each request. One that follows a request for the preferred domain hurries it. */
   markUrgent(): void {
+    this.requests += 1;
+    if (this.requests === 1 && isPreferenceReason(this.reason)) return;
     if (!this.hasStoppedProposing)
       this.dueMs = Math.min(this.dueMs, this.ctx.nowMs + URGENT_PREPARE_MS);
   }
