@@ -16,6 +16,8 @@ export interface BoardsOptions {
   readonly isWithoutKey?: boolean;
   /** Each board has a host agent; the test must start `ensemble.hosts`. */
   readonly hasHosts?: boolean;
+  /** Overrides of the environment and the ensemble's setup. */
+  readonly plan?: Partial<Plan>;
 }
 
 export class Boards {
@@ -41,6 +43,7 @@ export class Boards {
         ...options.plan,
         remembersFaults: true,
         hasHosts: options.hasHosts === true,
+        ...options.plan,
       },
       config,
       isWithoutKey: options.isWithoutKey === true,

@@ -11,6 +11,7 @@ import { VirtualTime } from '../helpers/sim/virtual-time.ts';
 import { LinkFaults } from './link-faults.ts';
 import { Operator } from './operator.ts';
 import type { Plan } from './plan.ts';
+import { preferenceLines } from './preference-plans.ts';
 import { selfCareLines, withSelfCare } from './self-care/setup.ts';
 import { FalseGasps } from './world/false-gasps.ts';
 import { HostAgents } from './world/host-agents.ts';
@@ -221,6 +222,7 @@ function createConfig(
     ...(plan.reconfig === undefined ? [] : ['reconfigEnabled=true', superDigest]),
     ...servers.map((server) => `server.${server.sid}=${formatServerLine(server)}`),
     ...selfCareLines(plan),
+    ...preferenceLines(plan, sid),
     ...lines,
   ].join('\n');
   const { config } = loadConfig(text, {

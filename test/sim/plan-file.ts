@@ -33,7 +33,7 @@ export function parsePlan(text: string): Plan {
       throw new Error(`the plan's ${name} is not a ${typeof value}`);
     Object.assign(plan, { [name]: fileValue });
   }
-  for (const name of ['reconfig', 'repair', 'voters', 'forbids', 'applications'])
+  for (const name of ['reconfig', 'repair', 'voters', 'forbids', 'applications', 'preference'])
     if (file.has(name)) Object.assign(plan, { [name]: file.get(name) });
   return plan;
 }

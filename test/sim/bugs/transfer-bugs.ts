@@ -1,5 +1,6 @@
 /** Bugs in leadership transfer: see node/core/zab/leader/leadership-transfer.ts. */
 import { generateLeaderPlan, type Plan } from '../plan.ts';
+import { generatePreferencePlan } from '../preference-plans.ts';
 import type { Bug } from './bug.ts';
 
 /** Stops one leader after another gracefully. */
@@ -10,6 +11,9 @@ function gracefulStopPlan({ seed, durationMs }: Plan): Plan {
   );
   return { ...plan, faults };
 }
+
+const preferencePlan = ({ seed, durationMs }: Plan): Plan =>
+  generatePreferencePlan(seed, durationMs);
 
 export const TRANSFER_BUGS: readonly Bug[] = [
   {
@@ -25,5 +29,23 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     },
     narrow: gracefulStopPlan,
     seedsMax: 40,
+  },
+  {
+    name: 'preference-forgets-a-handover',
+    description: 'leadership returns to a preferred voter that has just handed over',
+    file: 'core/boards/leader-preference',
+    from: 'this.unfitAtMs.set(this.sid, nowMs);',
+    to: '',
+    narrow: preferencePlan,
+    seedsMax: 40,
+  },
+  {
+    name: 'preference-moves-within-the-domain',
+    description: 'the voters in the preferred domain pass leadership to each other',
+    file: 'runtime/board/preferred-leader',
+    from: 'zab.leading === null || this.isInside',
+    to: 'zab.leading === null',
+    narrow: preferencePlan,
+    seedsMax: 20,
   },
 ];

@@ -1,0 +1,103 @@
+/**
+ * `picket.leader.prefer` moves the leader into its domain, and does not make it flap:
+ * - Such a transfer leads from outside the domain to a voter in it that has the key, and whose
+ *   process has not transferred leadership in the last ten minutes.
+ * - It comes at least 30 s after the leader took office.
+ * - Once the faults are healed, the leader is in the domain within 90 s, or ten minutes later if
+ *   the voters there must wait or a transfer has failed. It then stays.
+ */
+import { isPreferenceReason } from '../../../node/core/boards/leader-preference.ts';
+import type { Input } from '../../../node/core/zab/inputs.ts';
+import type { Output } from '../../../node/core/zab/outputs.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { PreferenceSetup } from '../preference-plans.ts';
+import type { SimBoard } from '../world/sim-board.ts';
+import type { Checker, CheckerContext } from './checker.ts';
+
+const RULE = 'preference';
+const DEADLINE_MS = 90_000;
+const SERVED_MS = 30_000;
+const WAIT_MS = 600_000;
+
+export class Preference implements Checker {
+  private readonly scene: CheckerContext;
+  private readonly setup: PreferenceSetup;
+  /** On each board's own clock, which may drift. */
+  private readonly ledSinceMs = new Map<number, number>();
+  private readonly transferredAtMs = new Map<number, number>();
+  /** Boards that may be waiting: they handed over, were degraded, or stalled as the leader. */
+  private readonly excusedSids = new Set<number>();
+  /** Leaders whose last transfer into the domain has not succeeded. */
+  private readonly failedSids = new Set<number>();
+
+  constructor(scene: CheckerContext, setup: PreferenceSetup) {
+    this.scene = scene;
+    this.setup = setup;
+  }
+
+  onStart({ sid }: SimBoard): void {
+    this.transferredAtMs.delete(sid);
+    this.ledSinceMs.delete(sid);
+    this.failedSids.delete(sid);
+  }
+
+  onZabStep(board: SimBoard, input: Input, outputs: readonly Output[]): void {
+    const { sid, clock, peer } = board;
+    if (input.type === 'boardDegraded') this.excusedSids.add(sid);
+    if (input.type === 'transferLeadership' && isPreferenceReason(input.reason))
+      this.checkTransfer(board, outputs);
+    for (const output of outputs) {
+      if (output.type === 'stopProposing') this.excusedSids.add(sid);
+      if (output.type === 'send' && output.message.type === 'succeed') {
+        this.transferredAtMs.set(sid, clock.monotonicMs());
+        this.failedSids.delete(sid);
+      }
+      if (output.type !== 'role') continue;
+      const hasLed = this.ledSinceMs.delete(sid);
+      if (hasLed && peer?.peer.flushPendingSinceMs != null) this.excusedSids.add(sid);
+      if (output.role === 'leading') this.ledSinceMs.set(sid, clock.monotonicMs());
+    }
+  }
+
+  /** Call once the healed ensemble has converged. */
+  async awaitLeader(run: (endMs: number, isDone: () => boolean) => Promise<void>): Promise<void> {
+    const { ensemble, plan } = this.scene;
+    const { homeSids, outdatedSid } = this.setup;
+    const voters = homeSids.filter((sid) => sid <= plan.participants && sid !== outdatedSid);
+    const isSettled = (): boolean => {
+      const sid = ensemble.leader?.sid ?? -1;
+      return homeSids.includes(sid) || sid === outdatedSid;
+    };
+    if (voters.length > 0) {
+      const startMs = ensemble.time.nowMs;
+      await run(startMs + DEADLINE_MS, isSettled);
+      if (this.failedSids.size > 0 || voters.every((sid) => this.excusedSids.has(sid)))
+        await run(startMs + WAIT_MS + DEADLINE_MS, isSettled);
+      const waitedMs = Math.round(ensemble.time.nowMs - startMs);
+      if (!isSettled())
+        throw new Violation(RULE, `after ${waitedMs} ms, board ${ensemble.leader?.sid} leads`);
+    }
+    const { leader } = ensemble;
+    await run(ensemble.time.nowMs + 1.5 * SERVED_MS, () => ensemble.leader !== leader);
+    if (ensemble.leader !== leader)
+      throw new Violation(RULE, `board ${leader?.sid} stops leading without a fault`);
+  }
+
+  private checkTransfer(leader: SimBoard, outputs: readonly Output[]): void {
+    const { homeSids, outdatedSid } = this.setup;
+    const fail = (text: string): never => {
+      throw new Violation(RULE, `leader ${leader.sid} hands over ${text}`);
+    };
+    this.failedSids.add(leader.sid);
+    if (homeSids.includes(leader.sid)) fail('although it is in the domain');
+    const ledMs = leader.clock.monotonicMs() - (this.ledSinceMs.get(leader.sid) ?? 0);
+    if (ledMs < SERVED_MS) fail(`after only ${ledMs} ms`);
+    for (const output of outputs) {
+      if (output.type !== 'send' || output.message.type !== 'successor') continue;
+      const { sid, clock } = this.scene.ensemble.board(output.message.sid);
+      if (!homeSids.includes(sid) || sid === outdatedSid) fail(`to board ${sid}, an outsider`);
+      const agoMs = clock.monotonicMs() - (this.transferredAtMs.get(sid) ?? -Infinity);
+      if (agoMs < WAIT_MS) fail(`to board ${sid}, which did so ${Math.round(agoMs)} ms ago`);
+    }
+  }
+}
