@@ -6,6 +6,7 @@ import { addForeignDataFaults } from './foreign-data.ts';
 import { BLOCKED_PORT_LIMIT_MS, type LinkFault, PHASES } from './link-faults.ts';
 import { generateObserverPlan } from './observer-plans.ts';
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
+import { generatePreferencePlan } from './preference-plans.ts';
 import { generateSelfCarePlan } from './self-care/scenarios.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
 import {
@@ -74,7 +75,7 @@ export function generateSlowPlan(
  * which could form a second quorum across a partition. Two in eight have foreign data, and a few
  * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`, one
  * a `generateSlowPlan`, and three a `generateSelfCarePlan`. One in eight adds slow links and cards.
- * One in 32 is a `generateObserverPlan`.
+ * One in 32 is a `generateObserverPlan`, and one a `generatePreferencePlan`.
  */
 export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 7 === 0) return generateApplicationPlan(seed, durationMs);
@@ -84,6 +85,7 @@ export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 16 === 5) return generateSyncPlan(seed, durationMs);
   if (seed % 32 === 15) return generateObserverPlan(seed, durationMs);
   if (seed % 8 === 4 || seed % 16 === 13) return generateSelfCarePlan(seed, durationMs);
+  if (seed % 32 === 17) return generatePreferencePlan(seed, durationMs);
   const plan = generatePlan(seed, durationMs);
   if (seed % 4 === 3) return addForeignDataFaults(plan);
   if (seed % 4 !== 2) return plan;

@@ -30,6 +30,7 @@ import {
   type Plan,
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
+import { generatePreferencePlan } from './preference-plans.ts';
 import { generateReconfigPlan } from './reconfig-plans.ts';
 import { run } from './run.ts';
 import { generateSelfCarePlan } from './self-care/scenarios.ts';
@@ -60,6 +61,7 @@ const HELP = `usage: npm run soak -- [options]
   --reconfig      all default faults, and dynamic reconfigurations with a fault at any step
   --self-care     all default faults, with repair, scrubbing and automatic voters
   --standbys      automatic voters with undervoltage, heat and volatile storage
+  --prefer        all default faults, with a preferred failure domain for the leader
   --identity      faults during the ensemble id agreement, and foreign SD cards
   --hosts         servers, host agents and the supervisor fail
   --words         dying gasps are forged, replayed, late, repeated or lost
@@ -103,6 +105,7 @@ const { values } = parseArgs({
     members: { type: 'boolean', default: false },
     reconfig: { type: 'boolean', default: false },
     'self-care': { type: 'boolean', default: false },
+    prefer: { type: 'boolean', default: false },
     standbys: { type: 'boolean', default: false },
     mqtt: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
@@ -142,6 +145,7 @@ const CAMPAIGNS = [
   ['members', generateMembershipPlan],
   ['reconfig', generateReconfigPlan],
   ['self-care', generateSelfCarePlan],
+  ['prefer', generatePreferencePlan],
   ['standbys', generateStandbyPlan],
   ['mqtt', generateMqttPlan],
   ['identity', generateIdentityPlan],

@@ -27,6 +27,7 @@ import { Identity } from './checkers/identity.ts';
 import { Linearizable } from './checkers/linearizable.ts';
 import { MqttChecker } from './checkers/mqtt.ts';
 import { MqttSubscribers } from './checkers/mqtt-subscribers.ts';
+import { Preference } from './checkers/preference.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
 import { Quorums } from './checkers/quorums.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
@@ -93,6 +94,7 @@ class Run {
   private readonly identity: Identity;
   private readonly repairs: Repairs | null;
   private readonly voterChanges: VoterChanges | null;
+  private readonly preference: Preference | undefined;
   private readonly subscribers: MqttSubscribers | null;
   private readonly clients: readonly SimClient[];
   private readonly applications: Applications | undefined;
@@ -136,6 +138,7 @@ class Run {
     const standbys = plan.voters?.replacementMs
       ? new Standbys(scene, plan.voters, plan.voters.replacementMs)
       : null;
+    this.preference = plan.preference && new Preference(scene, plan.preference);
     const amnesia = new Amnesia();
     this.repairs = plan.repair === undefined ? null : new Repairs(scene, amnesia);
     const results = new Results(
@@ -163,6 +166,7 @@ class Run {
       ...(reconfigurer && reconfigurations ? [reconfigurer, reconfigurations] : []),
       ...(voterChanges ? [voterChanges] : []),
       ...(standbys ? [standbys] : []),
+      ...(this.preference ? [this.preference] : []),
       new PrimaryOrder(scene, this.agreement),
       { finish: () => checkAppliedOnce(history.operations, this.agreement.committed) },
       { finish: () => checkNothingLost(history.operations, this.agreement.committed) },
@@ -230,6 +234,7 @@ class Run {
       await this.awaitRepairs();
       await this.settle();
       await this.awaitStableVoters();
+      await this.preference?.awaitLeader((endMs, isDone) => this.runUntil(endMs, isDone));
       await this.runIdlePhase();
       for (const client of this.clients) this.workload.readFinalState(client);
       await this.settle();
