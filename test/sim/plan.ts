@@ -7,7 +7,6 @@
 import { Prng } from '../../node/core/prng.ts';
 import type { ApplicationFault, ApplicationSetup } from './applications/setup.ts';
 import type { LinkFault } from './link-faults.ts';
-import type { PreferenceSetup } from './preference-plans.ts';
 import type { ReconfigFault, ReconfigSetup } from './reconfig-faults.ts';
 import type { SelfCareFault, SelfCareSetup } from './self-care/setup.ts';
 import type { SlowFault } from './slow-faults.ts';
@@ -186,8 +185,8 @@ export interface Plan extends SelfCareSetup {
   readonly reconfig?: ReconfigSetup;
   /** If present, these run instead of the recording clients. */
   readonly applications?: ApplicationSetup;
-  /** If present, the servers have `picket.leader.prefer`. */
-  readonly preference?: PreferenceSetup;
+  /** The boards in the domain of `picket.leader.prefer`, and one that lacks the key. */
+  readonly preference?: { readonly homeSids: readonly number[]; readonly outdatedSid?: number };
   /** Coverage events that fail a directed plan. */
   readonly forbids?: readonly string[];
   readonly faults: readonly TimedFault[];

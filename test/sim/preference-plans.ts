@@ -3,12 +3,7 @@ import { SERVED_MS } from '../../node/core/boards/leader-preference.ts';
 import { Prng } from '../../node/core/prng.ts';
 import { generatePlan, type Plan, type TimedFault } from './plan.ts';
 
-export interface PreferenceSetup {
-  /** The boards in the preferred domain. */
-  readonly homeSids: readonly number[];
-  /** This board lacks the key, like one that has not been upgraded. */
-  readonly outdatedSid?: number;
-}
+export type PreferenceSetup = NonNullable<Plan['preference']>;
 
 /**
  * Two rounds of the default faults. The pause between them lets a transfer become due, so that it

@@ -1,5 +1,5 @@
 /** Bugs in leadership transfer: see node/core/zab/leader/leadership-transfer.ts. */
-import { generateLeaderPlan, type Plan } from '../plan.ts';
+import { generateLeaderPlan, type Plan, type TimedFault } from '../plan.ts';
 import { generatePreferencePlan } from '../preference-plans.ts';
 import type { Bug } from './bug.ts';
 
@@ -12,8 +12,12 @@ function gracefulStopPlan({ seed, durationMs }: Plan): Plan {
   return { ...plan, faults };
 }
 
-const preferencePlan = ({ seed, durationMs }: Plan): Plan =>
-  generatePreferencePlan(seed, durationMs);
+/** Leadership reaches the preferred domain after about 31 s. */
+function preferencePlan(homeSids: number[], ...faults: TimedFault[]): (plan: Plan) => Plan {
+  const quiet = { participants: 3, observers: 0, tickTimeMs: 2000, lateOneIn: 0, vanishes: false };
+  const preference = { homeSids };
+  return ({ seed }) => ({ ...generatePreferencePlan(seed, 8000), ...quiet, preference, faults });
+}
 
 export const TRANSFER_BUGS: readonly Bug[] = [
   {
@@ -36,8 +40,8 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     file: 'core/boards/leader-preference',
     from: 'this.unfitAtMs.set(this.sid, nowMs);',
     to: '',
-    narrow: preferencePlan,
-    seedsMax: 40,
+    narrow: preferencePlan([1], { kind: 'handOver', target: 1, atMs: 36_000, forMs: 1 }),
+    seedsMax: 5,
   },
   {
     name: 'preference-moves-within-the-domain',
@@ -45,7 +49,7 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     file: 'runtime/board/preferred-leader',
     from: 'zab.leading === null || this.isInside',
     to: 'zab.leading === null',
-    narrow: preferencePlan,
-    seedsMax: 20,
+    narrow: preferencePlan([1, 2]),
+    seedsMax: 5,
   },
 ];
