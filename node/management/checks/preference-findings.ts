@@ -31,7 +31,7 @@ export async function checkPreferredDomain(read: ConfigReadResult): Promise<void
   if (inside.some((sid) => voters.includes(sid))) return;
   const problem = `no voter is in ${domain}, so the preference has no effect`;
   if (inside.length > 0) {
-    const remedy = `give a vote to a server there (${formatServers(inside)}), or name another domain`;
+    const remedy = `promote a server there (${formatServers(inside)}), or name another domain`;
     return settings.warn(PREFER_KEY, `${problem}; ${remedy}`);
   }
   const used = new Set(
