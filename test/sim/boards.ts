@@ -11,7 +11,6 @@ import { SimClient } from './world/sim-client.ts';
 export interface BoardsOptions {
   readonly seed?: number;
   readonly observers?: number;
-  readonly plan?: Partial<Plan>;
   /** The servers have no cluster key, so they cannot send dying gasp datagrams. */
   readonly isWithoutKey?: boolean;
   /** Each board has a host agent; the test must start `ensemble.hosts`. */
@@ -40,7 +39,6 @@ export class Boards {
         lateMaxMs: 2,
         diskLatencyMaxMs: 5,
         faults: [],
-        ...options.plan,
         remembersFaults: true,
         hasHosts: options.hasHosts === true,
         ...options.plan,
