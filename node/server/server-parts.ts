@@ -125,8 +125,6 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
       onBoards: (view) => {
         bridge?.hooks.onBoards(view);
         events.servers.onBoards(view.boards, runtime.boards.incarnations);
-        // A transfer's successor takes its role before its election record is complete.
-        if (runtime.role === 'leading') events.recordRole(runtime.peer.elections);
         agentSocket.refresh();
         manager?.setStatus(formatServerStatus(view, runtime));
       },

@@ -7,7 +7,7 @@
  */
 import type { ServerSpec } from '../../config/peer-config.ts';
 import type { Timers } from '../../core/clock.ts';
-import type { ElectionRecord, Outcome } from '../../core/elections/election-record.ts';
+import type { Outcome } from '../../core/elections/election-record.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { ElectionLog } from '../../core/zab/election/election-log.ts';
 import { EVENT_KINDS, redact } from './event-format.ts';
@@ -55,7 +55,6 @@ export class EventLog {
   private readonly retractable = new WeakMap<PeerEvent, number>();
   private sid: number | null = null;
   private leaderSid: number | null = null;
-  private lastElection: ElectionRecord | undefined;
   private members: readonly ServerSpec[] | null = null;
   private isStopped = false;
 
@@ -124,14 +123,12 @@ export class EventLog {
     this.isStopped = true;
   }
 
-  /** Call when this server begins or ceases to serve. A repeated call records nothing. */
+  /** Call when this server begins or ceases to serve. */
   recordRole({ pending, records }: Pick<ElectionLog, 'pending' | 'records'>): void {
     const previous = this.leaderSid;
     const election = pending === null ? records.at(-1) : undefined;
     this.leaderSid = election?.leader ?? null;
     if (election !== undefined) {
-      if (election === this.lastElection) return;
-      this.lastElection = election;
       const { leader, epoch, outcome } = election;
       const details = outcome === 'join' ? ({ epoch, hasJoined: true } as const) : { epoch };
       this.record('elected', leader, OUTCOME_TEXTS[outcome](leader), details);

@@ -302,12 +302,13 @@ export class ZabPeer {
     this.route(input);
     if (hasSuspensionEnded) this.tick();
     const role = this.leader ?? this.learner;
-    if (this.elections.pending !== null && this.isServing)
-      this.elections.end(this.leaderSid, this.epoch, this.learner?.lastSync ?? null);
+    this.endElectionRecord();
     if (role !== null && role.abandonReason !== null) {
       if (role.designatedLeader !== null) this.rejoin(role.designatedLeader, role.abandonReason);
       else if (role.successor === null) this.startElection(role.abandonReason);
       else this.completeTransfer(role.successor, role.abandonReason);
+      // A transfer's successor serves at once.
+      this.endElectionRecord();
     }
     if (this.leader?.isServing === true && this.announcedEpoch !== this.epoch) this.announce();
     if (!this.isStopped) this.ctx.storeMembership();
@@ -315,6 +316,11 @@ export class ZabPeer {
     if (!this.ctx.hasHalted) return outputs;
     this.isStopped = true;
     return outputs.slice(0, outputs.findIndex((output) => output.type === 'halt') + 1);
+  }
+
+  private endElectionRecord(): void {
+    if (this.elections.pending !== null && this.isServing)
+      this.elections.end(this.leaderSid, this.epoch, this.learner?.lastSync ?? null);
   }
 
   private route(input: Input): void {

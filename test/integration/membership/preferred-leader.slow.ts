@@ -25,6 +25,7 @@ test('leadership returns to the preferred site after a restart, and says why', a
 
   await a.restart();
   await b.server?.waitFor(/election: .*transferred leadership to it \(.*prefer is site=home\)/);
+  await a.server?.waitFor(/election: server 1 took over: server 2 transferred leadership/);
   const historyOf = ({ clientPort }: SetupBoard): Promise<string> =>
     picketOutput(['status', '--history', '--server', `127.0.0.1:${clientPort}`]);
   assert.match(

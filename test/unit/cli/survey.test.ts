@@ -183,7 +183,12 @@ async function listen(t: TestContext): Promise<number> {
 
 test('the report of the largest ensemble is read whole', async (t) => {
   const boards = Array.from({ length: 129 }, (_, sid) =>
-    board(sid, { card: 'x'.repeat(300), reason: 'y'.repeat(300), host: 'z'.repeat(253), dataProblem: 'd'.repeat(300) }),
+    board(sid, {
+      card: 'x'.repeat(300),
+      reason: 'y'.repeat(300),
+      host: 'z'.repeat(253),
+      dataProblem: 'd'.repeat(300),
+    }),
   );
   const view = boardsView({ askedSid: 1, leaderSid: 2, boards, mayFail: 1 });
   const stub = await FourLetterStub.start({ boards: view });
