@@ -5,7 +5,7 @@ import { parseServerStats } from '../../node/core/boards/server-stats.ts';
 import type { Input } from '../../node/core/zab/inputs.ts';
 import type { Client } from '../../node/library/api.ts';
 import { Stage } from './applications/stage.ts';
-import { createRequest } from './applications/stock-application.ts';
+import { createRequest, READ_ROOT } from './applications/stock-application.ts';
 import { Boards } from './boards.ts';
 import { ROLE_CHANGES } from './self-care/plans.ts';
 import { ClientMachine } from './world/client-machine.ts';
@@ -112,7 +112,8 @@ for (const [kind, plan] of Object.entries(KINDS)) {
         Stage.run(
           async (stage) => {
             const board = distant(stage);
-            // The next leader has restarted, and so has lost its connection to the observer.
+            // The next leader restarts, and cannot dial the observer, as if that were behind NAT.
+            stage.ensemble.network.blockPort(board.host, 3888, 'dropped');
             for (const voter of stage.ensemble.boards.slice(0, 2)) {
               voter.cutPower();
               await stage.advance(100);
@@ -142,6 +143,50 @@ test('an observer that never votes costs under 1 GB a month, among five members'
       await stage.advance(5000);
       const { bytes } = await trafficIn(stage, 180_000, host);
       assert.ok((bytes * MONTH_MS) / 180_000 < 1e9, `${bytes / 180} bytes a second`);
+    },
+    newBoards(3, 2),
+  ));
+
+test('slow pings come twice per tick, and a touch does not wait for one', () =>
+  Stage.run(
+    async (stage) => {
+      const board = distant(stage);
+      const { learners } = stage.leader.peer?.peer.leading ?? assert.fail();
+      const handler = [...learners].find(({ sid }) => sid === board.sid) ?? assert.fail();
+      const answers = new Set<number>();
+      for (let waitedMs = 0; waitedMs < 10_000; waitedMs += 50) {
+        await stage.advance(50);
+        answers.add(handler.lastReceivedMs);
+      }
+      assert.ok(answers.size >= 10 && answers.size <= 12, `${answers.size} answers`);
+
+      // Its server withholds a reply while the touch of the one before is unconfirmed for long.
+      const client = await stage.connectStock('java', board, 4000);
+      for (let round = 0; round < 10; round += 1) {
+        for (const pauseMs of [1100, 450]) {
+          await stage.advance(pauseMs);
+          assert.ok((await stage.measure(client.call(READ_ROOT))) < 70);
+        }
+      }
+    },
+    newBoards(3, 1),
+  ));
+
+test('each voter probes an absent observer every 5 s, and no observer does', () =>
+  Stage.run(
+    async (stage) => {
+      const { boards, network } = stage.ensemble;
+      const absent = stage.ensemble.board(5);
+      network.blockPort(stage.leader.host, 2888, 'refused');
+      absent.peer?.step({ type: 'resign', reason: 'test' });
+      await stage.advance(15_000);
+      const callers: SimMachine[] = [];
+      network.onTraffic = (from, to, bytes) => {
+        if (bytes === 'connection' && to === absent.host) callers.push(from);
+      };
+      await stage.advance(20_000);
+      const counts = boards.map(({ host }) => callers.filter((it) => it === host).length);
+      assert.deepEqual(counts, [4, 4, 4, 0, 0]);
     },
     newBoards(3, 2),
   ));
