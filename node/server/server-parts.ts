@@ -130,7 +130,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
       },
       onRole: (role, leader, epoch) => {
         bridge?.hooks.onRole(role, leader, epoch);
-        events.recordRole(runtime.peer.elections);
+        events.recordRole(runtime.peer.elections, role !== 'looking');
       },
       onVote: (sid, boot) => events.servers.onVote(sid, boot),
       onElectionLinkDown: (sid) => events.servers.onLinkDown(sid),

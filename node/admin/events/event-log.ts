@@ -124,19 +124,24 @@ export class EventLog {
   }
 
   /** Call when this server begins or ceases to serve. */
-  recordRole({ pending, records }: Pick<ElectionLog, 'pending' | 'records'>): void {
+  recordRole(
+    { pending, records }: Pick<ElectionLog, 'pending' | 'records'>,
+    isServing = pending === null,
+  ): void {
     const previous = this.leaderSid;
-    const election = pending === null ? records.at(-1) : undefined;
+    const election = isServing && pending === null ? records.at(-1) : undefined;
+    // A transfer's successor leaves its role and leads in one step, which completes the record.
+    const start = pending ?? records.at(-1);
     this.leaderSid = election?.leader ?? null;
     if (election !== undefined) {
       const { leader, epoch, outcome } = election;
       const details = outcome === 'join' ? ({ epoch, hasJoined: true } as const) : { epoch };
       this.record('elected', leader, OUTCOME_TEXTS[outcome](leader), details);
-    } else if (pending !== null && previous !== null) {
+    } else if (start !== undefined && previous !== null) {
       // The others may still have this leader.
       const loss = previous === this.sid ? 'stopped leading' : 'lost its leader';
-      this.record('leaderLost', previous, `This server ${loss}: ${redact(pending.cause)}`);
-      this.servers.onLeaderLost(this.sid, previous, pending.detectionMs ?? 0);
+      this.record('leaderLost', previous, `This server ${loss}: ${redact(start.cause)}`);
+      this.servers.onLeaderLost(this.sid, previous, start.detectionMs ?? 0);
     }
   }
 

@@ -32,7 +32,8 @@ test('leadership returns to the preferred site after a restart, and says why', a
     await historyOf(b),
     /stopped leading: .*transfer: picket.leader.prefer is site=home/,
   );
-  assert.match(await historyOf(a), /Server 1 became the leader by a leadership transfer/);
+  const transfers = (await historyOf(a)).match(/Server 1 became the leader by a leadership/g);
+  assert.equal(transfers?.length, 1);
 
   // Only the running server knows the other board's site.
   const typo = /no voter is in site=hom\b.*site=home, site=away/;
