@@ -100,7 +100,11 @@ for (const [kind, plan] of Object.entries(KINDS)) {
         }
         assert.ok((board.peer?.roleMs ?? 0) > 20_000 && board.peer?.peer.epoch === epoch);
         link.pause(15_000);
-        await until(stage, () => !board.isServing, 10_100);
+        const knownRoles = () => board.peer?.boards.view().boards.flatMap(({ role }) => role ?? []);
+        assert.equal(knownRoles()?.length, 4);
+        await stage.advance(3500);
+        assert.deepEqual(knownRoles(), ['observing'], 'it vouches for no other server');
+        await until(stage, () => !board.isServing, 6600);
         await until(stage, () => board.isServing, 10_000);
       },
       newBoards(3, 1, plan),

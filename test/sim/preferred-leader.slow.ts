@@ -144,7 +144,8 @@ describe('a leader outside the preferred domain', () => {
   it('waits ten minutes for a voter that has handed over, under any leader', async () => {
     const sites = await Sites.start();
     await sites.expectLeader(1, 30_000);
-    await sites.runFor(2000);
+    // Until then, the former leader would decline in the next election too.
+    await sites.expectNoChange(30_000);
     sites.home.transferLeadership();
     await sites.restartOthers();
     await sites.expectNoChange(575_000);

@@ -7,6 +7,7 @@ import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { Boards } from './boards.ts';
 import { generateSlowPlan } from './link-plans.ts';
 import { run } from './run.ts';
+import { ROLE_CHANGES } from './self-care/plans.ts';
 import { SLOW_KINDS } from './slow-faults.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import type { SimClient } from './world/sim-client.ts';
@@ -20,8 +21,8 @@ class Trial extends Boards {
   private znodes = 0;
 
   /** Server 3 leads. */
-  static async start(config: readonly string[] = [], observers = 0): Promise<Trial> {
-    const trial = new Trial(3, config, { observers });
+  static async start(config: readonly string[] = [], observers = 0, plan = {}): Promise<Trial> {
+    const trial = new Trial(3, config, { observers, plan });
     for (const board of trial.ensemble.boards) {
       // The buffers are then small enough to fill.
       board.config = { ...board.config, memoryBytes: 128 * 2 ** 20 };
@@ -182,7 +183,8 @@ describe('the heartbeat timeout', () => {
   }
 
   it('spreads from a voter to all servers, but not from an observer', async () => {
-    const trial = await Trial.start([], 1);
+    const voters = { max: 3, delayMs: 60_000, racks: [] };
+    const trial = await Trial.start([], 1, { reconfig: ROLE_CHANGES, voters });
     const raisedAfterPause = async (sid: number): Promise<boolean[]> => {
       trial.link(trial.ensemble.board(sid)).pause(1000);
       await trial.runFor(3000);

@@ -199,6 +199,11 @@ export class ZabPeer {
     return this.learner?.isLagging ?? false;
   }
 
+  /** When the leader's reports become stale unless it is heard again; often Infinity. */
+  get staleAtMs(): number {
+    return this.learner?.monitor.staleAtMs ?? Number.POSITIVE_INFINITY;
+  }
+
   get leading(): Leader | null {
     return this.leader;
   }

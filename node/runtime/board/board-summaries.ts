@@ -35,8 +35,7 @@ export class BoardSummaries {
 
   /** Returns the leader's view, or a learner's copy of it; empty without a leader. */
   currentSummaries(): readonly BoardSummary[] {
-    // Its copy is as old as its tree.
-    if (this.options.zab.isLagging) return [];
+    if (this.known.isViewStale) return [];
     if (this.options.zab.leading === null) {
       const summaries = this.known.leaderView?.message.news ?? [];
       return summaries.map((board) =>

@@ -57,6 +57,12 @@ export class KnownBoards {
     return this.options.clock.nowMs();
   }
 
+  /** This learner is far behind, or an observer that serves although its leader is silent. */
+  get isViewStale(): boolean {
+    const { zab, voters } = this.options;
+    return zab.isLagging || voters.clock.nowMs() > zab.staleAtMs;
+  }
+
   /** Learners that are serving and have responded recently. */
   learners(): LearnerHandler[] {
     const { leading } = this.options.zab;

@@ -36,6 +36,7 @@ export interface BoardReportsOptions {
     | 'leaderSid'
     | 'isServing'
     | 'isLagging'
+    | 'staleAtMs'
     | 'neverVotes'
     | 'heartbeatTimeout'
     | 'describeCatchUp'

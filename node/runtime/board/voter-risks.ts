@@ -102,7 +102,7 @@ export class VoterRisks {
 
   failureTolerance(): number | null {
     const { zab } = this.options;
-    if (!zab.isServing || zab.isLagging) return null;
+    if (!zab.isServing || this.known.isViewStale) return null;
     if (zab.leading === null) return this.known.leaderView?.message.mayFail ?? null;
     const tolerated = toleratedFailures(zab.verifier, this.dependableVoters());
     if (tolerated >= 0) return tolerated;

@@ -105,6 +105,12 @@ export class LeaderMonitor {
     return this.relaxedMs > 0 && !this.isInDoubt;
   }
 
+  /** When a relaxed observer must doubt what its leader last reported; otherwise Infinity. */
+  get staleAtMs(): number {
+    if (this.relaxedMs === 0 || this.isPaused) return Number.POSITIVE_INFINITY;
+    return this.lastReceivedMs + this.relaxedMs + this.ctx.heartbeats.timeoutMs();
+  }
+
   /** `hasJoined`: this peer has acknowledged NEWLEADER. */
   answerPing(link: number, zxid: Zxid, hasJoined: boolean): void {
     const { ctx } = this;
