@@ -17,6 +17,6 @@ export function followRedirect(url: string, location: string): string {
     return `https://${from.hostname}${port}${from.pathname.replace(/\/$/, '')}`;
   }
   // The rest of the location may repeat a password from the query.
-  const target = to === undefined ? 'an invalid URL' : sanitize(to.origin);
+  const target = to === undefined ? 'an invalid URL' : sanitize(`${to.origin}${to.pathname}`);
   throw new RelayError(`${url} redirects to ${target}; set url=… to the device's own address`);
 }

@@ -47,7 +47,7 @@ export function deriveHeatLimits(
   configured: ResolvedLimit | undefined,
 ): HeatLimits {
   const belowCritical = (celsius: number) => fromTrip(trips, 'critical', -celsius);
-  const abovePassive = fromTrip(trips, 'passive', OVERSHOOT_CELSIUS);
+  const abovePassive = capped(fromTrip(trips, 'passive', OVERSHOOT_CELSIUS), belowCritical(1));
   // Without a passive trip, this may be a Raspberry Pi in a container that hides its model.
   const mayBePi =
     abovePassive === undefined && (trips.critical?.celsius ?? 0) > ABOVE_FIRMWARE.limit;
@@ -77,6 +77,10 @@ function shift({ limit }: { limit: number }, offset: number, name: string): Reso
   // Round, or a fractional trip would show floating-point noise.
   const shifted = Math.round((limit + offset) * 1000) / 1000;
   return { limit: shifted, origin: `${distance} ${name} (${limit} °C)` };
+}
+
+function capped(it: ResolvedLimit | undefined, cap: typeof it): ResolvedLimit | undefined {
+  return it && cap && cap.limit < it.limit ? cap : it;
 }
 
 function highest(first: ResolvedLimit, ...others: (ResolvedLimit | undefined)[]): ResolvedLimit {

@@ -40,8 +40,11 @@ export async function findHeat(
   const found: Zone[] = [];
   for (const device of matches ?? []) found.push(await readZone(device));
   const zones = selectZones(found);
-  if (zones[0] === undefined)
+  if (zones[0] === undefined) {
+    const isPc = devices.some(({ kind }) => PC_ZONES.some((pattern) => pattern.test(kind)));
+    if (isPc) return unsupported("a PC's temperature is read only with picket.fault.policy=act");
     return unsupported('the kernel does not report a processor temperature');
+  }
   return {
     intervalMs: 2000,
     trips: zones[0].trips,

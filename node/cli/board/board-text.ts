@@ -24,7 +24,9 @@ export function formatBoardReport(report: BoardInspection): string[] {
 
 function* formatSummary(report: BoardInspection): Generator<string> {
   const { health, model, isReadOnly, findings, lastFaults } = report;
-  if (health === 'sound') yield `this ${model} is healthy: no known faults`;
+  const detail =
+    findings.length === 0 ? ': no known faults' : ', with faults that are only logged:';
+  if (health === 'sound') yield `this ${model} is healthy${detail}`;
   else yield `this ${model} is ${health === 'failed' ? 'unhealthy' : 'degraded'}:`;
   if (isReadOnly) yield "  the journal's disk is read-only: a server exits with code 21";
   for (const finding of findings) {

@@ -12,6 +12,7 @@ import type { RunProgram } from '../../../firmware-host/signals/sources/vcgencmd
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { type Findings, finding } from '../../core/boards/finding.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { picket } from '../../formats/command-text.ts';
 import { fieldOf } from '../../formats/json.ts';
 import type { LocalServer } from '../../management/board/local-server.ts';
 import { RunDirectoryFaultStore } from '../../runtime/board/fault-store.ts';
@@ -93,7 +94,10 @@ export function* boardFindings(board: BoardInspection, local: LocalServer): Find
     yield finding('error', 'disk-read-only', text, READ_ONLY_REMEDY);
   }
   for (const it of board.findings) {
-    const remedy = REMEDIES[it.signal] ?? 'see docs/hardware/sensors.md';
+    const isSupply = it.signal === 'battery' || it.signal === 'mains';
+    const mayNeedPolicy = it.action === 'observe' && (isSupply || it.signal === 'heat');
+    const hint = mayNeedPolicy ? `; to see why it is only logged, run ${picket('board')}` : '';
+    const remedy = `${REMEDIES[it.signal] ?? 'see docs/hardware/sensors.md'}${hint}`;
     if (it.signal === 'link') yield finding('error', 'link-down', it.reason, remedy);
     else {
       const text = `${it.reason}; if this persists, the server ${formatAction(it)}`;

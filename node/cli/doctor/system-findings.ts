@@ -34,7 +34,8 @@ function* profileFindings(root: string): Findings {
   const isRewritten = fs.existsSync(path.join(root, 'etc/rpi-issue'));
   for (const name of listOrEmpty(directory).filter((it) => /^90-NM-.*\.yaml$/.test(it))) {
     const file = path.join(directory, name);
-    if (statOf(file)?.size === 0) {
+    // Some file systems leave zeros instead.
+    if (statOf(file)?.size === 0 || /^\0+$/.test(readOrEmpty(file))) {
       const text = `a network profile is empty, as after a power cut during boot: ${file}`;
       const remedy = `delete it, and enter any lost settings again: ${PROFILE_MANUAL}`;
       yield finding('warning', 'network-profile', text, remedy);

@@ -31,7 +31,9 @@ export async function checkPreferredDomain(read: ConfigReadResult): Promise<void
   if (inside.some((sid) => voters.includes(sid))) return;
   const problem = `no voter is in ${domain}, so the preference has no effect`;
   if (inside.length > 0) {
-    const remedy = `promote a server there (${formatServers(inside)}), or name another domain`;
+    // The leader would demote a server that is not eligible again.
+    const which = config.voters.max > 0 ? 'a server with picket.voters.eligible=true' : 'a server';
+    const remedy = `promote ${which} there (${formatServers(inside)}), or name another domain`;
     return settings.warn(PREFER_KEY, `${problem}; ${remedy}`);
   }
   const used = new Set(

@@ -56,6 +56,8 @@ describe('picket board', () => {
     ]);
     tree.setTemperature(106);
     assert.equal((await inspect(tree)).health, 'failed');
+    const logged = await inspect(tree, { rules: { ...DEFAULT_FAULT_RULES, mode: 'observe' } });
+    assert.match(`${formatBoardReport(logged)[0]}`, /healthy, with faults that are only logged:$/);
   });
 
   it('shows each limit of an RK3588 and its origin', async () => {

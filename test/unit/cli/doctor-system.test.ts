@@ -66,6 +66,8 @@ describe('a netplan profile', () => {
     put(PROFILE);
     put('etc/netplan/50-cloud-init.yaml');
     assert.match(examine(), /^warning network-profile: .* is empty.*90-NM-75a1216a\.yaml.*$/);
+    put(PROFILE, '\0'.repeat(200));
+    assert.match(examine(), /is empty/);
   });
 
   it('is at risk on Raspberry Pi OS, if the board needs it', () => {

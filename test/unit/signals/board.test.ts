@@ -135,7 +135,7 @@ describe('board readings', () => {
   it("do not treat a PC's mouse battery as a UPS", async () => {
     assert.deepEqual(await readingTexts('pc'), {
       ...BASE_READINGS,
-      heat: 'the kernel does not report a processor temperature',
+      heat: "a PC's temperature is read only with picket.fault.policy=act",
       voltage: 'the kernel reports no undervoltage detector',
       inputVoltage: 'this is not a Raspberry Pi 5',
       throttling: 'this is not a known Raspberry Pi model',

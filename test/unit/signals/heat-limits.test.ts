@@ -83,6 +83,7 @@ describe('heat limits', () => {
   for (const [name, trips, limits] of [
     ['two passive trips', ['passive 70', 'passive 85', 'critical 115'], [88, 105, 110]],
     ['throttling close to the shutdown', ['passive 85', 'critical 90'], [88, 88, 88]],
+    ['throttling just below the shutdown', ['passive 98', 'critical 100'], [99, 99, 99]],
     ['no passive trip', ['active 55', 'hot 95', 'critical 110'], [85, 100, 105]],
     ['a low critical trip alone', ['critical 85'], [60, 75, 80]],
     ['two critical trips', ['critical 120', 'critical 110'], [85, 100, 105]],
