@@ -490,7 +490,7 @@ export class ZooKeeperSession {
     this.returnToNamedServer();
   }
 
-  /** Runs after each reply, which is when a busy client is most likely to have nothing in flight. */
+  /** Runs after each reply, when a busy client is most likely to have nothing in flight. */
   private returnToNamedServer(): void {
     const better = this.memberWatch?.betterServers;
     if (!better?.size || this.closing !== undefined || this.isReplaying) return;

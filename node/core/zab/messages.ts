@@ -226,7 +226,7 @@ export interface ReplayMessage {
   readonly type: 'replay';
   readonly isSupported: boolean;
 }
-/** Relaxes an observer (observers.ts), which is pinged at this interval from now on. 0 ends that. */
+/** Relaxes an observer (observers.ts), which is then pinged at this interval. 0 ends that. */
 export interface RelaxMessage {
   readonly type: 'relax';
   readonly intervalMs: number;

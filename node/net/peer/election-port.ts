@@ -147,6 +147,7 @@ export class ElectionPort {
   private voters: ReadonlySet<number> = new Set();
   private cancelMonitor: Cancel | null = null;
   private monitoringSinceMs = 0;
+  private slowdown = 1;
   private isClosed = false;
   /** The heartbeat timeout in this server's last vote; 0 if it was at its minimum. */
   private raisedTimeoutMs = 0;
@@ -279,6 +280,9 @@ export class ElectionPort {
    */
   startMonitoring(sids: ReadonlySet<number>, slowdown = 1): void {
     this.voters = sids;
+    // An observer may become a voter during an election.
+    if (slowdown !== this.slowdown) this.stopMonitoring();
+    this.slowdown = slowdown;
     if (this.options.limits === undefined || this.cancelMonitor !== null || this.isClosed) return;
     const pingTimeoutMs = slowdown * this.options.limits.pingTimeoutMs;
     const limits = { ...this.options.limits, pingTimeoutMs };
