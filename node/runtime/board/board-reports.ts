@@ -233,6 +233,7 @@ export class BoardReports {
   private poll(): void {
     this.lockout.checkDials();
     this.lockout.endLockout();
+    this.known.renewLastOnline();
     if (this.local.checkStorage()) this.markChanged();
     const { isEncrypted, data } = this.options;
     const { state: dataState, reason, onRestart } = data?.() ?? {};

@@ -63,6 +63,13 @@ export class KnownBoards {
     return zab.isLagging || voters.clock.nowMs() > zab.staleAtMs;
   }
 
+  /** An observer's views are rare, but its leader would have reported a change. */
+  renewLastOnline(): void {
+    if (!this.options.config.isObserver || this.isViewStale) return;
+    for (const { sid, role } of this.leaderView?.message.news ?? [])
+      if (role !== 'offline') this.lastOnlineMs.set(sid, this.nowMs);
+  }
+
   /** Learners that are serving and have responded recently. */
   learners(): LearnerHandler[] {
     const { leading } = this.options.zab;
