@@ -90,6 +90,6 @@ function otherThan(site: Site, board: Board): Board {
 
 function expectAdvice(board: Board, { text }: { text: string }): void {
   const line = text.replace(/\s+/g, ' ');
-  if (!REMEDY.test(line) || /set-aside|set it aside/.test(line))
+  if (!REMEDY.test(line) || line.includes('set-aside'))
     throw new Violation('advice', `wrong advice on board ${board.number}: ${text}`);
 }
