@@ -84,7 +84,10 @@ test('npm test finds a subject in every tier, and refuses what selects nothing',
     spawnSync(process.execPath, [path.join(TESTS_DIR, 'run.js'), ...args], { encoding: 'utf8' });
   assert.match(run('--list', 'reconfig').stdout, /under-load\.long\.ts\n.*\.slow\.ts.*\.test\.ts/s);
   for (const [args, message] of [
-    [['under-load'], /--all.*\ntest\/integration\/membership\/reconfiguration-under-load/],
+    [
+      ['reconfiguration-under'],
+      /--all.*\ntest\/integration\/membership\/reconfiguration-under-load/,
+    ],
     [['catalog', 'nothing-like-it'], /no test file has nothing-like-it/],
     [['catalog', '--slwo'], /unknown option --slwo/],
   ] as const) {
