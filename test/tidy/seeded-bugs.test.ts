@@ -8,22 +8,22 @@ import { RUNS } from '../integration/library/recipes/seeded-bugs.ts';
 import { BUGS as OPERATOR_BUGS } from '../integration/operator/seeded-bugs.ts';
 import { BUGS } from '../sim/bugs/bugs.ts';
 import { BUG_CASES } from '../sim/bugs/lab-cases.ts';
-import { makeMutant, patchBuild } from '../sim/bugs/mutant.ts';
+import { makeMutant, patchSetOf } from '../sim/bugs/mutant.ts';
 import { patchFiles } from '../sim/bugs/patch.ts';
 
 const SOURCES = path.join(REPO_DIR, 'node');
 
-test('the text of every bug occurs exactly once in the product', () => {
-  for (const bug of BUGS) patchBuild(bug);
+test('the text of every bug occurs exactly once in the sources', () => {
+  for (const bug of BUGS) patchFiles(SOURCES, [patchSetOf(bug)]);
 });
 
 test("the library's seeded bugs apply", () => {
-  for (const { bugs } of RUNS) patchFiles(path.join(SOURCES, 'library'), '.ts', bugs);
+  for (const { bugs } of RUNS) patchFiles(path.join(SOURCES, 'library'), bugs);
 });
 
 test("the operator's seeded bugs apply", () => {
   for (const [name, patches] of Object.entries(OPERATOR_BUGS)) {
-    patchFiles(SOURCES, '.ts', [{ name, patches }]);
+    patchFiles(SOURCES, [{ name, patches }]);
   }
 });
 
@@ -34,7 +34,7 @@ test("the lab's cases name existing bugs", () => {
 
 test('a patch whose text is missing fails and asks for an update', () => {
   const patches = [['core/zab/election/vote', 'no such text', '']] as const;
-  assert.throws(() => patchFiles(SOURCES, '.ts', [{ name: 'stale', patches }]), /must be updated/);
+  assert.throws(() => patchFiles(SOURCES, [{ name: 'stale', patches }]), /must be updated/);
 });
 
 // A test that cannot be loaded fails, which would count as finding the bug.

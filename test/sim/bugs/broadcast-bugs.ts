@@ -29,7 +29,7 @@ export const BROADCAST_BUGS: readonly Bug[] = [
     name: 'observers-counted',
     description: 'observers count toward a quorum',
     file: 'core/zab/quorum-verifier',
-    from: 'if (this.participants.has(sid))\n                votes++;',
+    from: 'if (this.participants.has(sid)) votes++;',
     to: 'votes++;',
     // Observers affect a commit only if they receive proposals and acknowledge them.
     extraPatch: [
@@ -40,7 +40,7 @@ export const BROADCAST_BUGS: readonly Bug[] = [
       },
       {
         file: 'core/zab/learner/learner-acks',
-        from: 'if (config.isObserver)\n            return;',
+        from: 'if (config.isObserver) return;',
         to: '',
       },
     ],

@@ -1,12 +1,10 @@
-/**
- * A seeded bug: a text replacement in one compiled file. Finding it proves that a checker can fail.
- */
+/** A seeded bug: a text replacement in a source file. Finding it proves that a checker can fail. */
 import type { Plan } from '../plan.ts';
 
 export interface Patch {
-  /** Relative to dist/node, without `.js`. */
+  /** Relative to node/, without `.ts`. */
   readonly file: string;
-  /** Must occur exactly once in the compiled file. */
+  /** Must occur exactly once in the file. */
   readonly from: string;
   readonly to: string;
 }
@@ -19,7 +17,7 @@ export interface Bug extends Patch {
   readonly extraPatch?: Patch | readonly Patch[];
   /** The bug must be found within this many seeds; 0 if only `test` finds it. */
   readonly seedsMax: number;
-  /** The test that finds it, relative to dist/test and without `.js`. */
+  /** The test that finds it, relative to test/ and without `.ts`. */
   readonly test?: string;
   /** Narrows a seed's random plan to the conditions that trigger the bug. */
   readonly narrow?: (plan: Plan) => Plan;

@@ -5,7 +5,7 @@ import type { Bug } from './bug.ts';
 const WRITE = 'this.segments.write(bodies, committed, (error, bytes) => {';
 
 /** The last step of recycling a segment file. */
-const RECYCLED = 'this.inSeries(steps, (error) => {\n            if (error === null && isKept)';
+const RECYCLED = 'this.inSeries(steps, (error) => {\n      if (error === null && isKept)';
 
 /** Replaces faults that are unrelated to disks with bit rot. */
 function addBitRot(plan: Plan): Plan {
@@ -78,8 +78,8 @@ export const DISK_BUGS: readonly Bug[] = [
     name: 'spare-used-too-early',
     description: 'a segment is recycled before its rename is durable',
     file: 'log/journal/segment-pool',
-    from: `(next) => disk.syncDirectory(directory, next),\n        ];\n        ${RECYCLED}`,
-    to: `];\n        ${RECYCLED}`,
+    from: `(next) => disk.syncDirectory(directory, next),\n    ];\n    ${RECYCLED}`,
+    to: `];\n    ${RECYCLED}`,
     seedsMax: 300,
   },
   {
@@ -94,7 +94,7 @@ export const DISK_BUGS: readonly Bug[] = [
     name: 'checksums-not-checked',
     description: 'recovery accepts records with a bad checksum',
     file: 'log/journal/record',
-    from: 'if (crcOf(bytes, offset + 4, payloadEnd, key) !== crc)\n' + '        return null;',
+    from: 'if (crcOf(bytes, offset + 4, payloadEnd, key) !== crc) return null;',
     to: '',
     seedsMax: 80,
     narrow: addBitRot,

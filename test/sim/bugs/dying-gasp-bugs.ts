@@ -15,15 +15,15 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     name: 'announced-peer-leaves-the-quorum',
     description: 'a dying gasp shrinks the quorum size until the server is seen again',
     file: 'core/zab/peer',
-    from: 'this.markLost(sid);\n        if (this.learner?.leader === sid)',
+    from: 'this.markLost(sid);\n    if (this.learner?.leader === sid)',
     to:
-      'this.markLost(sid);\n        const { verifier } = this.ctx.config;\n' +
-      '        const ended = (this.ended ??= new Set()).add(sid);\n' +
-      '        verifier.containsQuorum = (sids) => {\n' +
-      '            const all = [...verifier.participants];\n' +
+      'this.markLost(sid);\n    const { verifier } = this.ctx.config;\n' +
+      '    const ended = (this.ended ??= new Set()).add(sid);\n' +
+      '    verifier.containsQuorum = (sids) => {\n' +
+      '      const all = [...verifier.participants];\n' +
       'const left = all.filter((it) => !ended.has(it) || !this.disconnectedSids.has(it));\n' +
-      '            return all.filter((it) => sids.has(it)).length * 2 > left.length;\n' +
-      '        };\n        if (this.learner?.leader === sid)',
+      '      return all.filter((it) => sids.has(it)).length * 2 > left.length;\n' +
+      '    };\n    if (this.learner?.leader === sid)',
     narrow: falseGasps,
     seedsMax: 20,
   },
@@ -34,10 +34,10 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     from: 'if (this.learner?.leader === sid)',
     to:
       'const { verifier } = this.ctx.config;\n' +
-      '        const isQuorum = verifier.containsQuorum.bind(verifier);\n' +
-      '        if (this.learner?.leader === sid)\n' +
-      '            verifier.containsQuorum = (sids) => isQuorum(new Set([...sids, sid]));\n' +
-      '        if (this.learner?.leader === sid)',
+      '    const isQuorum = verifier.containsQuorum.bind(verifier);\n' +
+      '    if (this.learner?.leader === sid)\n' +
+      '      verifier.containsQuorum = (sids) => isQuorum(new Set([...sids, sid]));\n' +
+      '    if (this.learner?.leader === sid)',
     narrow: falseGasps,
     seedsMax: 20,
   },
@@ -45,11 +45,11 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     name: 'announced-peer-never-heard-again',
     description: "a live server's votes are ignored after a false dying gasp",
     file: 'core/zab/peer',
-    from: 'this.markLost(sid);\n        if (this.learner?.leader === sid)',
+    from: 'this.markLost(sid);\n    if (this.learner?.leader === sid)',
     to:
-      'this.markLost(sid);\n        const hear = this.notification.bind(this);\n' +
-      '        this.notification = (from, it) => (from === sid ? undefined : hear(from, it));\n' +
-      '        if (this.learner?.leader === sid)',
+      'this.markLost(sid);\n    const hear = this.notification.bind(this);\n' +
+      '    this.notification = (from, it) => (from === sid ? undefined : hear(from, it));\n' +
+      '    if (this.learner?.leader === sid)',
     narrow: onlyFalseGasps,
     seedsMax: 20,
   },

@@ -51,7 +51,7 @@ export const HOST_AGENT_BUGS: readonly Bug[] = [
     name: 'old-data-set-the-clock',
     description: 'stale bytes from an unplugged cable are treated as current supervisor data',
     file: '../firmware-host/serial/power-loss-detector',
-    from: 'if (!isFresh)\n                return [];',
+    from: 'if (!isFresh) return [];',
     to: '',
     narrow: unpluggedCablesPlan,
     seedsMax: 20,

@@ -3,23 +3,15 @@
  * report a given guarantee as broken within a given number of runs, and the same scenario and seed
  * must pass without the bug.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
-import path from 'node:path';
+import { spawnSync } from 'node:child_process';
 import type { GuaranteeResult, RunRecord } from '../../../node/lab/record.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
-import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { BUGS } from './bugs.ts';
 import { BUG_CASES, type BugCase } from './lab-cases.ts';
-import { makeMutant } from './mutant.ts';
+import { bundleMutant, patchSetOf } from './mutant.ts';
 
 const scratch = tempDir();
-// Compile separate modules: the patches apply to modules, but the server in `dist` is bundled.
-const modules = path.join(scratch, 'dist');
-execFileSync(process.execPath, ['node_modules/typescript/lib/tsc.js', '--outDir', modules], {
-  cwd: REPO_DIR,
-  stdio: 'inherit',
-});
 
 const names = process.argv.slice(2);
 for (const bugCase of BUG_CASES.filter(([name]) => names.length === 0 || names.includes(name))) {
@@ -31,22 +23,18 @@ function runBugCase(bugCase: BugCase): string[] {
   if (boards === 'virtual' && process.getuid?.() !== 0) return ['skipped: needs root'];
   const bug = BUGS.find((known) => known.name === name);
   if (bug === undefined) throw new Error(`unknown seeded bug ${name}`);
-  const mutant = makeMutant(bug, modules);
+  const main = bundleMutant(patchSetOf(bug));
   const missed: string[] = [];
-  try {
-    for (let seed = 1; seed <= runsMax; seed += 1) {
-      const { result, summary } = run(mutant.main, bugCase, seed);
-      missed.push(`${summary} It is ${result?.verdict}: ${result?.evidence[0]}`);
-      if (result?.verdict !== 'broken') continue;
-      const control = run(MAIN, bugCase, seed);
-      if (control.result?.verdict !== 'held')
-        return reportFailure('NOT HELD without the bug', control.summary);
-      return [`run ${seed} of ${runsMax} breaks "${guarantee}"`, ...result.evidence];
-    }
-    return reportFailure(`NOT FOUND by "${guarantee}"`, ...missed);
-  } finally {
-    mutant.remove();
+  for (let seed = 1; seed <= runsMax; seed += 1) {
+    const { result, summary } = run(main, bugCase, seed);
+    missed.push(`${summary} It is ${result?.verdict}: ${result?.evidence[0]}`);
+    if (result?.verdict !== 'broken') continue;
+    const control = run(MAIN, bugCase, seed);
+    if (control.result?.verdict !== 'held')
+      return reportFailure('NOT HELD without the bug', control.summary);
+    return [`run ${seed} of ${runsMax} breaks "${guarantee}"`, ...result.evidence];
   }
+  return reportFailure(`NOT FOUND by "${guarantee}"`, ...missed);
 }
 
 function run(

@@ -1,20 +1,22 @@
-/** A temporary copy of the built product and simulator, with one bug applied. */
+/** Temporary copies of the product, with one bug applied to its sources. */
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { compileModule } from '../../helpers/repository/compile.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import type { Bug } from './bug.ts';
-import { patchFiles } from './patch.ts';
+import { type PatchSet, patchFiles } from './patch.ts';
 
-/** The build directory, which contains node/ and test/. */
-const DIST = fileURLToPath(new URL('../../../', import.meta.url));
 const PARTS = ['node', 'firmware-host', 'test/sim', 'test/helpers'];
 /** Also copied for bugs that a test finds. */
 const TEST_PARTS = ['test/unit', 'test/scenario'];
+const PROGRAM_SOURCES = [
+  ...['node', 'firmware-host', 'scripts', 'docs/examples/browser', 'deploy'],
+  ...['package.json', 'tsconfig.json'],
+];
 
 export interface Mutant {
-  /** The copy's `picket` command, which has the bug only if the build was not bundled. */
-  readonly main: string;
   /** The copy's simulator worker. */
   readonly worker: string;
   /** The path of a compiled test, given its name in `Bug`. */
@@ -22,31 +24,46 @@ export interface Mutant {
   readonly remove: () => void;
 }
 
-/** `buildDir` is the build directory to copy. Throws if the bug no longer applies. */
-export function makeMutant(bug: Bug, buildDir = DIST): Mutant {
+/** A copy of the compiled modules, for the simulator or a unit test. */
+export function makeMutant(bug: Bug): Mutant {
   const root = tempDir();
   const dist = path.join(root, 'dist');
   for (const part of bug.test === undefined ? PARTS : [...PARTS, ...TEST_PARTS]) {
     const filter = (file: string): boolean => !file.endsWith('.map');
-    fs.cpSync(path.join(buildDir, part), path.join(dist, part), { recursive: true, filter });
+    fs.cpSync(path.join(REPO_DIR, 'dist', part), path.join(dist, part), {
+      recursive: true,
+      filter,
+    });
   }
-  fs.copyFileSync(path.join(DIST, '..', 'package.json'), path.join(root, 'package.json'));
-  fs.symlinkSync(path.join(DIST, '..', 'node_modules'), path.join(root, 'node_modules'));
+  fs.copyFileSync(path.join(REPO_DIR, 'package.json'), path.join(root, 'package.json'));
   // Tests read files next to the build directory.
-  for (const part of ['test', 'deploy', 'docs'])
-    fs.symlinkSync(path.join(DIST, '..', part), path.join(root, part));
-  for (const [file, text] of patchBuild(bug, dist)) fs.writeFileSync(file, text);
+  for (const part of ['node_modules', 'test', 'deploy', 'docs'])
+    fs.symlinkSync(path.join(REPO_DIR, part), path.join(root, part));
+  for (const [file, text] of patchFiles(path.join(REPO_DIR, 'node'), [patchSetOf(bug)])) {
+    const compiled = path.relative(REPO_DIR, file).replace(/ts$/, 'js');
+    fs.writeFileSync(path.join(dist, compiled), compileModule(text));
+  }
   return {
-    main: path.join(dist, 'node/cli/main.js'),
     worker: path.join(dist, 'test/sim/campaign/worker.js'),
     testFile: (name) => path.join(dist, 'test', `${name}.js`),
     remove: () => fs.rmSync(root, { recursive: true, force: true }),
   };
 }
 
-/** The texts of the compiled files that the bug changes, by path. */
-export function patchBuild(bug: Bug, buildDir = DIST): Map<string, string> {
+/** A bundled program, for real servers. Returns its `picket` command. */
+export function bundleMutant(bug: PatchSet): string {
+  const root = tempDir();
+  for (const part of PROGRAM_SOURCES)
+    fs.cpSync(path.join(REPO_DIR, part), path.join(root, part), { recursive: true });
+  fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(root, 'node_modules'));
+  for (const [file, text] of patchFiles(path.join(root, 'node'), [bug]))
+    fs.writeFileSync(file, text);
+  const script = "import('./scripts/bundle.js').then(({ bundle }) => bundle('dist/node'))";
+  execFileSync(process.execPath, ['-e', script], { cwd: root, stdio: 'inherit' });
+  return path.join(root, 'dist/node/cli/main.js');
+}
+
+export function patchSetOf(bug: Bug): PatchSet {
   const all = [bug, bug.extraPatch ?? []].flat();
-  const patches = all.map(({ file, from, to }) => [file, from, to] as const);
-  return patchFiles(path.join(buildDir, 'node'), '.js', [{ name: bug.name, patches }]);
+  return { name: bug.name, patches: all.map(({ file, from, to }) => [file, from, to]) };
 }

@@ -1,4 +1,4 @@
-/** Applies the text patches of seeded bugs, to compiled files or to sources. */
+/** Applies the text patches of seeded bugs to the sources. */
 import fs from 'node:fs';
 import path from 'node:path';
 
@@ -11,15 +11,11 @@ export interface PatchSet {
 }
 
 /** Returns the new texts by path, without writing them. Throws if a bug no longer applies. */
-export function patchFiles(
-  dir: string,
-  extension: '.js' | '.ts',
-  bugs: readonly PatchSet[],
-): Map<string, string> {
+export function patchFiles(dir: string, bugs: readonly PatchSet[]): Map<string, string> {
   const texts = new Map<string, string>();
   for (const { name, patches } of bugs) {
     for (const [stem, from, to] of patches) {
-      const file = path.join(dir, stem + extension);
+      const file = path.join(dir, `${stem}.ts`);
       const parts = (texts.get(file) ?? fs.readFileSync(file, 'utf8')).split(from);
       const count = parts.length - 1;
       if (count !== 1) {

@@ -75,7 +75,7 @@ export const RECONFIG_BUGS: readonly Bug[] = [
     name: 'snapshot-hides-a-reconfiguration',
     description: 'a learner misses a pending reconfiguration inside a snapshot',
     file: 'core/zab/learner/synchronization',
-    from: 'for (const entry of sync.committedEntries())\n        configurations.logged(entry);',
+    from: 'for (const entry of sync.committedEntries()) configurations.logged(entry);',
     to: "if (sync.mode === 'snap') return;",
     narrow,
     seedsMax: 35,

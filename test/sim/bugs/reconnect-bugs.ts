@@ -52,9 +52,9 @@ export const RECONNECT_BUGS: readonly Bug[] = [
     name: 'write-found-and-asked-for-again',
     description: 'writes that the new leader has already committed are resent to it',
     file: 'sessions/client-service',
-    from: 'if (isAwaited)\n            session.complete(header.cxid, header.zxid, result);',
+    from: 'if (isAwaited) session.complete(header.cxid, header.zxid, result);',
     to:
-      'if (isAwaited && !(this.pause.isActive && header.cxid % 4 === 0))\n            ' +
+      'if (isAwaited && !(this.pause.isActive && header.cxid % 4 === 0))\n      ' +
       'session.complete(header.cxid, header.zxid, result); else if (isAwaited) {}',
     narrow: failoverPlan,
     seedsMax: 40,

@@ -22,7 +22,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
     name: 'uptodate-before-quorum',
     description: 'the leader sends UPTODATE before a quorum has acknowledged NEWLEADER',
     file: 'core/zab/leader/leader',
-    from: "if (this.phase === 'broadcast')\n                this.sendUpToDate(handler);",
+    from: "if (this.phase === 'broadcast') this.sendUpToDate(handler);",
     to: 'this.sendUpToDate(handler); if (false) {}',
     seedsMax: 5,
   },

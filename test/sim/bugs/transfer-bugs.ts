@@ -28,7 +28,7 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     to: 'return this.pendingSuccessor;',
     extraPatch: {
       file: 'core/zab/leader/leadership-transfer',
-      from: 'if (history.outstanding > 0)\n            return false;',
+      from: 'if (history.outstanding > 0) return false;',
       to: '',
     },
     narrow: gracefulStopPlan,

@@ -7,8 +7,8 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     name: 'container-deleted-over-a-create',
     description: 'a container is deleted although a create under it is in flight',
     file: 'core/request/prepare',
-    from: 'return errorTxn(ErrorCode.notEmpty);\n    const kind = ownerKind(',
-    to: 'if (false) {}\n    const kind = ownerKind(',
+    from: 'return errorTxn(ErrorCode.notEmpty);\n  const kind = ownerKind(',
+    to: 'if (false) {}\n  const kind = ownerKind(',
     extraPatch: {
       file: 'core/request/overlay',
       from: 'return this.pendingAt(path) !== undefined;',
@@ -31,7 +31,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     name: 'create-below-a-deleted-container',
     description: 'requests do not see the pending deletion of a container',
     file: 'core/request/prepare',
-    from: 'overlay.set(context.zxid, path, null);\n    return { type: OpCode.deleteContainer',
+    from: 'overlay.set(context.zxid, path, null);\n  return { type: OpCode.deleteContainer',
     to: 'return { type: OpCode.deleteContainer',
     narrow: faultFreePlan,
     seedsMax: 10,
@@ -73,9 +73,9 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     file: 'core/request/prepare',
     from:
       'overlay.set(context.zxid, parentPath, { ...viewOf(parent), numChildren: ' +
-      'parent.numChildren - 1 });\n    overlay.set(context.zxid, path, null);\n    ' +
+      'parent.numChildren - 1 });\n  overlay.set(context.zxid, path, null);\n  ' +
       'return { type: OpCode.deleteContainer',
-    to: 'overlay.set(context.zxid, path, null);\n    return { type: OpCode.deleteContainer',
+    to: 'overlay.set(context.zxid, path, null);\n  return { type: OpCode.deleteContainer',
     test: 'unit/core/request/prepare-overlay.test',
     seedsMax: 0,
   },

@@ -60,7 +60,7 @@ async function runWith({ fault, servers, bugs }: Run): Promise<string[]> {
 }
 
 function patcher(bugs: readonly PatchSet[]): Plugin {
-  const texts = patchFiles(path.join(REPO_DIR, 'node/library'), '.ts', bugs);
+  const texts = patchFiles(path.join(REPO_DIR, 'node/library'), bugs);
   return {
     name: 'seeded-bugs',
     setup({ onLoad }) {

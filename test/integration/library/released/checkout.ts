@@ -1,8 +1,8 @@
 /** A release's tests, helpers and manual, with today's package in place of its own. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { transformSync } from 'esbuild';
 import type { Release } from '../../../helpers/apache/released.ts';
+import { compileModule } from '../../../helpers/repository/compile.ts';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
 import { run } from '../../../helpers/system/processes.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
@@ -10,7 +10,6 @@ import { tempDir } from '../../../helpers/system/temp-dir.ts';
 const LIBRARY_TEST = /^test\/integration\/.*(library|testing-ensemble).*\.(test|slow)\.ts$/;
 /** Tests run the programs in these, so they stay the release's. */
 const MANUAL = ['README.md', 'docs'];
-const RELATIVE_IMPORT = /((?:from |import ?\(?)"\.[^"]*)\.ts"/g;
 
 /** Resolves to the compiled test files of the library. */
 export async function checkOutWithTodaysPackage({ commit }: Release): Promise<string[]> {
@@ -30,16 +29,11 @@ export async function checkOutWithTodaysPackage({ commit }: Release): Promise<st
   return sources.filter((it) => LIBRARY_TEST.test(it)).map(compiled);
 }
 
-/** Does not check types: the release has done that. */
 function compile(source: string, target: string): void {
   const text = fs.readFileSync(source, 'utf8');
-  const { code } = transformSync(source.endsWith('client-link.ts') ? tolerateProbes(text) : text, {
-    loader: 'ts',
-    target: 'es2023',
-    tsconfigRaw: { compilerOptions: { useDefineForClassFields: false } },
-  });
+  const code = compileModule(source.endsWith('client-link.ts') ? tolerateProbes(text) : text);
   fs.mkdirSync(path.dirname(target), { recursive: true });
-  fs.writeFileSync(target, code.replace(RELATIVE_IMPORT, '$1.js"'));
+  fs.writeFileSync(target, code);
 }
 
 /** Up to 0.4.0, the tests' proxy takes `srvr` for a frame length. It now closes such connections. */
