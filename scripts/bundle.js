@@ -2,6 +2,8 @@
  * Bundles each command with its dependencies into files that need only Node.js. Unbundled, a server
  * spends two thirds of its startup time resolving and linking some 250 modules, and the
  * dependencies take 25 MB instead of 3. Tests import the unbundled modules.
+ *
+ * The paths of the bundles are released, so they do not follow the folders of the sources.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -50,6 +52,17 @@ const GROUPS = [
   ...['node/cli/main.ts', ...DAEMONS.keys()].map((file) => [file]),
   ...SHORT_COMMANDS,
   COMMANDS.filter((file) => !DAEMONS.has(file) && !SHORT_COMMANDS.flat().includes(file)),
+];
+
+const LAB_PROGRAMS = 'node/lab/boards/programs';
+/** These run as separate processes or threads, or are preloaded into the lab's servers. */
+const PROGRAMS = [
+  ...fs.readdirSync(LAB_PROGRAMS).map((file) => ({
+    in: `${LAB_PROGRAMS}/${file}`,
+    out: `lab/boards/programs/${path.basename(file, '.ts')}`,
+  })),
+  { in: 'node/log/lock/heartbeat-worker.ts', out: 'log/lock/heartbeat-worker' },
+  { in: 'node/replica/scrub/dry-run-worker.ts', out: 'replica/scrub/dry-run-worker' },
 ];
 
 /** Command bundles are written next to main.js, which imports them on demand. */
@@ -105,7 +118,9 @@ const wholeDaemon = (daemon) => ({
       resolveDir: '.',
     }));
     onLoad({ filter: /server-command\.ts$/ }, ({ path: entry }) => {
-      const imports = SMALL_SHARED_MODULES.map((file) => `import '../../../${file}';`);
+      const imports = SMALL_SHARED_MODULES.map(
+        (file) => `import ${JSON.stringify(path.resolve(file))};`,
+      );
       return { contents: [fs.readFileSync(entry, 'utf8'), ...imports].join('\n'), loader: 'ts' };
     });
   },
@@ -263,20 +278,7 @@ export async function bundle(out) {
       format: 'cjs',
     }),
   );
-  // These run as separate processes or threads, or are preloaded into the lab's servers.
-  results.push(
-    await build({
-      ...COMMON,
-      entryPoints: [
-        'node/lab/boards/programs/*.ts',
-        'node/log/lock/heartbeat-worker.ts',
-        'node/replica/scrub/dry-run-worker.ts',
-      ],
-      outbase: 'node',
-      outdir: out,
-      format: 'esm',
-    }),
-  );
+  results.push(await build({ ...COMMON, entryPoints: PROGRAMS, outdir: out, format: 'esm' }));
   results.push(await bundleSerialPort(out));
   const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   // node-addon-api is compiled into the native addons.

@@ -9,6 +9,7 @@ import process from 'node:process';
 import { type DestinationStream, type Logger, pino } from 'pino';
 import type { Log } from '../core/log-sink.ts';
 import { printableLines } from '../core/printable.ts';
+import { packagePath } from '../system/package-path.ts';
 import { type LogOutput, openStderr } from './log-output.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
@@ -118,7 +119,8 @@ function withPriority(format: Format): Format {
 function createPrettyFormat(isJournal: boolean): Format {
   const require = createRequire(import.meta.url);
   // scripts/bundle.js builds this file.
-  const pretty: typeof import('pino-pretty') = require('../shared/pino-pretty.cjs');
+  const file = packagePath('dist/node/shared/pino-pretty.cjs');
+  const pretty: typeof import('pino-pretty') = require(file);
   // The systemd journal adds its own timestamps.
   const time = isJournal ? { ignore: 'time' } : { translateTime: 'SYS:HH:MM:ss.l' };
   const format = pretty.prettyFactory({ singleLine: true, ...time });

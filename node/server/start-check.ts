@@ -7,13 +7,11 @@ import { readConfig, readConfigText } from '../config/load-config.ts';
 import { SecretFileError } from '../config/secret-file.ts';
 import type { DryRun, StartVerdict } from '../replica/scrub/dry-run.ts';
 import type { StartSettings } from '../replica/scrub/scrubber.ts';
-
-/** Root of the compiled program. Bundling changes this module's path, but not the worker's. */
-const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node/') + 6);
+import { packagePath } from '../system/package-path.ts';
 
 /** A worker that fails, as after an upgrade has replaced its file, proves no start. */
 export const dryRunInWorker: DryRun = (files, done) => {
-  const program = new URL('replica/scrub/dry-run-worker.js', COMPILED_DIR);
+  const program = packagePath('dist/node/replica/scrub/dry-run-worker.js');
   const worker = new Worker(program, { workerData: files, execArgv: [] });
   let verdict: StartVerdict = 'damaged';
   worker.once('message', (message: StartVerdict) => {

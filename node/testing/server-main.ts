@@ -4,6 +4,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { packagePath } from '../system/package-path.ts';
 
 const [, , , configFile] = process.argv;
 if (configFile === undefined) throw new Error('this program is started by startEnsemble()');
@@ -20,4 +22,4 @@ process.stdin
   .resume()
   .unref();
 
-await import(new URL('../cli/main.js', import.meta.url).href);
+await import(pathToFileURL(packagePath('dist/node/cli/main.js')).href);

@@ -2,19 +2,16 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { packagePath } from '../../system/package-path.ts';
 
 export type Command = readonly [program: string, ...args: string[]];
 
-/** The URL of the compiled `node/` directory, whether or not this module is part of a bundle. */
-const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node/') + 6);
-
-export const PICKET_MAIN = fileURLToPath(`${COMPILED_DIR}cli/main.js`);
+export const PICKET_MAIN = packagePath('dist/node/cli/main.js');
 
 export function programFile(
   name: 'guardian' | 'gateway' | 'preload' | 'radio' | 'slow-image',
 ): string {
-  return fileURLToPath(`${COMPILED_DIR}lab/boards/programs/${name}.js`);
+  return packagePath(`dist/node/lab/boards/programs/${name}.js`);
 }
 
 /** A shell script that stops at the first failure. Pass paths in `args` and read them as `"$1"`. */

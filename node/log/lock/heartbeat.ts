@@ -8,6 +8,7 @@
  */
 import fs from 'node:fs';
 import { Worker } from 'node:worker_threads';
+import { packagePath } from '../../system/package-path.ts';
 
 /** Long, to limit the wear on an SD card. */
 export const LOCK_HEARTBEAT_MS = 5000;
@@ -16,9 +17,6 @@ const TIMEOUT_BEATS = 2.4;
 const POLLS_PER_BEAT = 25;
 /** Enough digits for any process lifetime. */
 const INITIAL_COUNT = '0'.repeat(10);
-
-/** Root of the compiled program. Bundling changes this module's path, but not the worker's. */
-const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node/') + 6);
 
 export interface HeartbeatOptions {
   readonly file: string;
@@ -40,7 +38,7 @@ export function initialHeartbeatText(owner: string): string {
 
 /** Calls `onLost` if this process stalled and lost the lock. Returns a stop function. */
 export function startLockHeartbeat(options: HeartbeatOptions, onLost: () => void): () => void {
-  const program = new URL('log/lock/heartbeat-worker.js', COMPILED_DIR);
+  const program = packagePath('dist/node/log/lock/heartbeat-worker.js');
   const worker = new Worker(program, { workerData: options, execArgv: [] });
   worker.once('message', onLost);
   // Call `unref` after `once`, because adding a listener makes the worker keep the process alive.
