@@ -32,6 +32,8 @@ const LANGUAGES = [
   'yaml',
   'json',
   'java',
+  'go',
+  'rust',
   'js',
   'ts',
   'nginx',

@@ -1,16 +1,21 @@
 /**
  * The Rust, asyncio and Go clients through stalled disks and a failover. Each program creates the
  * ephemeral PATH/alive and prints `READY`. For each line of input, it creates a sequential znode,
- * reads PATH/a, PATH/b and PATH/c, and prints `ROUND` with the four answers.
+ * reads PATH/a, PATH/b and PATH/c, and prints `ROUND` with the four answers. Their examples in
+ * the manual run too.
  */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import path from 'node:path';
 import { type Client, connect } from '../../../node/library/index.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import { interopTest, PROGRAMS_DIR } from '../../helpers/interop/harness.ts';
 import { AIOZK, GO_ROUNDS, PYTHON, RUST_ROUNDS } from '../../helpers/interop/software.ts';
+import { blocksOf, patternOf, readPage } from '../../helpers/repository/pages.ts';
 import { awaitLeader, connectStringOf, type Ensemble } from '../../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { LOAD_TIMEOUT_MS } from './load.ts';
 import { withStallingEnsemble } from './stalling-ensemble.ts';
 
@@ -36,6 +41,22 @@ const FAILOVER_SESSION_MS = 20_000;
 const ELECTION_MS = 3000;
 /** aiozk and go-zookeeper pick a server at random. */
 const STARTS_MAX = 50;
+
+/** Each builds offline, with the manifest and the cached dependencies of its `rounds`. */
+const EXAMPLES = [
+  { page: 'docs/use/clients.md#asyncio-with-aiozk', file: 'main.py', script: `${PYTHON} main.py` },
+  {
+    page: 'docs/use/clients.md#go',
+    file: 'main.go',
+    script: 'cp "$0/go/go.mod" .; go run -mod=mod .',
+  },
+  {
+    page: 'docs/use/clients.md#rust',
+    file: 'src/main.rs',
+    script: 'cp "$0/rust/Cargo.toml" .; cargo run --offline --quiet',
+  },
+];
+const BUILD_TIMEOUT_MS = 300_000;
 
 /** A running program, and the znodes below its path. */
 class Rounds {
@@ -145,6 +166,31 @@ for (const [name, launch] of Object.entries(CLIENTS)) {
     }),
   );
 }
+
+interopTest(
+  "the manual's examples run as printed",
+  ['otherClients'],
+  async (t) => {
+    const ensemble = await PicketEnsemble.start(1);
+    t.after(() => ensemble.stop());
+    for (const { page, file, script } of EXAMPLES) {
+      const blocks = blocksOf(readPage(page)).map(({ text }) => text);
+      const cwd = tempDir();
+      fs.mkdirSync(path.join(cwd, 'src'));
+      fs.writeFileSync(
+        path.join(cwd, file),
+        blocks[0]?.replace('127.0.0.1:2181', ensemble.connectString) ?? '',
+      );
+      const env = { PYTHONPATH: AIOZK.dir, GOPROXY: 'off', GOSUMDB: 'off' };
+      const program = new Program('sh', ['-ec', script, PROGRAMS_DIR], { cwd, env });
+      assert.match(
+        await program.awaitSuccess(BUILD_TIMEOUT_MS),
+        patternOf(blocks.at(-1) ?? 'no output'),
+      );
+    }
+  },
+  2 * BUILD_TIMEOUT_MS,
+);
 
 /** Starts a program that knows the servers `sids`, and is connected to the first. */
 async function startOn(launch: Launch, ensemble: Ensemble, sids: number[]): Promise<Rounds> {

@@ -1,6 +1,6 @@
 /**
  * Verifies the manual's table of recipes that the library shares with Curator and kazoo, and runs
- * the kazoo page as printed. One server, one JVM and one Python process serve all cases.
+ * their examples as printed. One server, one JVM and one Python process serve all other cases.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -11,9 +11,8 @@ import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';
 import { WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';
 import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
-import { PYTHON } from '../../helpers/interop/software.ts';
-import { patternOf, programsOf } from '../../helpers/repository/pages.ts';
-import { readFile } from '../../helpers/repository/source-files.ts';
+import { CURATOR_CLASS_PATH, PYTHON } from '../../helpers/interop/software.ts';
+import { patternOf, programsOf, readPage } from '../../helpers/repository/pages.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { startCurator } from './curator.ts';
@@ -72,7 +71,8 @@ interopTest(
   ['curator', 'kazoo'],
   async (t) => {
     const dir = tempDir();
-    const [subclasses, ...programs] = programsOf(readFile('docs/use/clients.md'), 'python');
+    const kazooPage = readPage('docs/use/clients.md#python-with-kazoo');
+    const [subclasses, ...programs] = programsOf(kazooPage, 'python');
     fs.writeFileSync(path.join(dir, 'shared_recipes.py'), subclasses?.[0].text ?? '');
     const { ensemble, registryOf } = await startRegistries(1, {
       tickTimeMs: 2000,
@@ -231,6 +231,16 @@ interopTest(
       for (const [{ text }, printed] of programs) {
         assert.match(await python(text).awaitSuccess(), patternOf(printed?.text ?? 'no output'));
       }
+    });
+
+    await t.test('the Curator example runs as printed', async () => {
+      const [{ text }, printed] =
+        programsOf(readPage('docs/use/clients.md'), 'java')[0] ?? assert.fail();
+      const source = path.join(dir, 'Pump.java');
+      fs.writeFileSync(source, text.replace('127.0.0.1:2181', servers));
+      const flags = ['-XX:TieredStopAtLevel=1', '-cp', CURATOR_CLASS_PATH.join(path.delimiter)];
+      const output = await new Program('java', [...flags, source]).awaitSuccess(WAIT_MS);
+      assert.match(output, patternOf(printed?.text ?? 'no output'));
     });
 
     await t.test('a service', async () => {
