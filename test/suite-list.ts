@@ -359,7 +359,7 @@ export const BENCHMARKS: Suites = {
 export const TOOLS: Suites = {
   install: { about: 'installs the software that tests need [NAME...]', steps: [INSTALL] },
   screenshot: {
-    about: 'redraws docs/web-ui.png [MINUTES]',
+    about: 'redraws the screenshots of the manual [MINUTES]',
     steps: ['integration/http/screenshot'],
   },
   screenshots: {

@@ -92,6 +92,7 @@ describe('the manual', () => {
     assert.deepEqual(broken, []);
     const text = '# A b\n[1](#a-b) [2](#c) [3](no.md) [4](README.md#none) [5](README.md)\n';
     assert.deepEqual(brokenLinks({ name: 'x.md', text }), ['#c', 'no.md', 'README.md#none']);
+    assert.deepEqual(brokenLinks({ name: 'x.md', text: '![A picture](no.svg)' }), ['no.svg']);
   });
 
   it('has every page and heading that the product refers to', () => {
