@@ -21,7 +21,7 @@ const INSTALL = 'helpers/interop/install';
 /** These must pass on the released commit itself. The other suites and trials are tier 2. */
 export const FIRST_TIER: readonly string[] = [
   ...['quick', 'slow', 'interop', 'soak', 'recovery', 'interrupted-recovery', 'restart'],
-  ...['durability', 'elections', 'all-damage', 'old-programs', 'packages'],
+  ...['durability', 'elections', 'all-damage', 'old-programs', 'packages', 'audit'],
   ...['first-hour', 'second-day', 'rollback'].map((it) => `provisioning/${it}`),
 ];
 
@@ -235,6 +235,10 @@ export const SUITES = {
     ],
     minutes: 10,
   },
+  audit: {
+    about: '`npm audit` of the bundled packages; needs a registry that offers audits',
+    steps: ['integration/packaging/audit/main'],
+  },
   versions: {
     about: 'the quick tests and those of real servers on the other Node.js releases [PART...]',
     steps: ['integration/packaging/versions/run'],
@@ -267,10 +271,11 @@ export const SEARCHES: Suites = {
   },
 };
 
-/** The searches, the tests that a busy machine would fail, and the tests of the tests. */
+/** The searches, the audit, the tests that a busy machine would fail, and the tests of the tests. */
 export const NIGHTLY: Suites = {
   ...SEARCHES,
   supervised: SUITES.supervised,
+  audit: SUITES.audit,
   'shipped-timeouts': {
     about: 'the tests of replication and the library, with the timeouts that users get; root',
     steps: [
