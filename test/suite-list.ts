@@ -249,9 +249,9 @@ export const SUITES = {
     steps: [`${INSTALL} wine`, 'integration/packaging/windows/main'],
   },
   'bench-regression': {
-    about: 'CPU and memory beside the last release',
-    steps: ['bench/regression'],
-    minutes: 7,
+    about: 'fails if a board needs more CPU time or memory than with the last release; root',
+    steps: ['bench/whole-board --check'],
+    minutes: 12,
   },
 } satisfies Suites;
 

@@ -2,6 +2,7 @@
  * `npm run suite -- bench-whole-board`: what a board costs with the features of `picket init --mqtt
  * --web-ui read`, beside the last release and ZooKeeper. Each board is a control group with the
  * memory of a 1 GB board. The ensembles idle at the same time, and then take turns under load.
+ * With `--check`, this is the suite `bench-regression`.
  */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
@@ -10,6 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { roundRobin } from '../../node/cli/bench/load-client.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { errorMessage } from '../../node/core/system-error.ts';
 import { RELEASES } from '../helpers/apache/released.ts';
 import { startMosquitto } from '../helpers/mqtt/mqtt.ts';
 import { runCommand } from '../helpers/system/system-commands.ts';
@@ -17,29 +19,34 @@ import { tempDir } from '../helpers/system/temp-dir.ts';
 import { MEMORY_MIB } from './board-model.ts';
 import { Cgroup, cgroupsMissing } from './cgroup.ts';
 import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
-import { compareCosts } from './comparison.ts';
+import { compareCosts, TOLERANCE } from './comparison.ts';
 import type { IdleTimes } from './idle.ts';
 import { DATA, PATHS } from './mqtt-writer.ts';
 import { PicketBuild } from './picket-build.ts';
 import { anonymousMb, childCpuMs, proportionalMb, startCpuMeter } from './process-usage.ts';
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
-import { SERVERS, type ServerKind, withServers } from './server-kind.ts';
+import { type RunningServers, SERVERS, type ServerKind, withServers } from './server-kind.ts';
 import { alignColumns, formatNumber, formatRange } from './table.ts';
+import { runChecked, withDriver } from './tests.ts';
 import { picketKind, zookeeper } from './zookeeper-kinds.ts';
 
 const HELP = `usage: npm run suite -- bench-whole-board [options]
   --against COMMIT  or a released version (default: the last release)
-  --rounds N        (default 5)
+  --check           exit with code 1 if a cost has risen; adds reads and single writes, and
+                    omits ZooKeeper
+  --rounds N        at least 2 with --check (default 5)
   --idle N          seconds of measurement while idle (default 30)
   --settle N        seconds from the start to that measurement (default 75)
   --node FILE       the Node.js of both builds (default: the packaged one)
-Needs root, Mosquitto and ZooKeeper.`;
+Needs root, Mosquitto and ZooKeeper. Exits with code 2 if it cannot measure.`;
 
 const WRITES = 40_000;
 const WRITERS = 32;
 const SAMPLE_MS = 100;
 const COMMAND_RUNS = 5;
+/** On a busy machine, an election can interrupt a round. */
+const RETRIES = 2;
 const COSTS = {
   idleCpu: 'idle: CPU time (ms/s)',
   idlePss: 'idle: PSS (MB)',
@@ -51,6 +58,12 @@ const COSTS = {
   get: 'picket get: CPU time (ms)',
   status: 'picket status: CPU time (ms)',
 };
+/** The additional costs of `--check`. */
+const WORKLOADS = {
+  'CPU time per read (µs)': { workload: 'read', connections: 64, outstanding: 16 },
+  'CPU time per single write (µs)': { workload: 'write', connections: 1, outstanding: 1 },
+} as const;
+const WORKLOAD_MS = 2000;
 
 interface Contender {
   readonly kind: ServerKind;
@@ -60,6 +73,7 @@ interface Contender {
 }
 
 interface Boards {
+  readonly servers: RunningServers;
   readonly connectString: string;
   pids(): number[];
   record(cost: string, value: number): void;
@@ -69,6 +83,7 @@ async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
       against: { type: 'string', default: RELEASES.at(-1)?.version ?? '' },
+      check: { type: 'boolean', default: false },
       rounds: { type: 'string', default: '5' },
       idle: { type: 'string', default: '30' },
       settle: { type: 'string', default: '75' },
@@ -77,27 +92,38 @@ async function main(): Promise<void> {
     },
   });
   if (values.help) return print(HELP);
-  const rounds = parseRounds(values.rounds);
+  const rounds = parseRounds(values.rounds, values.check ? 2 : 1);
   const idleTimes: IdleTimes = {
     settleSeconds: parsePositive('settle', values.settle),
     seconds: parsePositive('idle', values.idle),
   };
-  const problem = cgroupsMissing() ?? zookeeper.skipReason();
+  const problem = cgroupsMissing() ?? (values.check ? undefined : zookeeper.skipReason());
   if (problem !== undefined) throw new Error(problem);
   useScratchDirectory();
   const build = await PicketBuild.current(values.node);
   const older = picketContender(values.against, build.atCommit(values.against));
   const current = picketContender('this checkout', build);
-  const apache: Contender = { kind: zookeeper, costs: new Map() };
-  for (let round = 1; round <= rounds; round += 1) {
+  const others: Contender[] = values.check ? [] : [{ kind: zookeeper, costs: new Map() }];
+  for (let round = 1, failures = 0; round <= rounds; ) {
     log(`round ${round} of ${rounds}`);
     const builds = round % 2 === 1 ? [older, current] : [current, older];
-    await measureRound([...builds, apache], idleTimes);
+    const contenders = [...builds, ...others];
+    try {
+      await measureRound(contenders, idleTimes, values.check);
+      round += 1;
+    } catch (error) {
+      failures += 1;
+      if (failures > RETRIES) throw error;
+      log(`repeating the round: ${errorMessage(error)}`);
+      // Rounds are compared in pairs, so a partial one must leave no value.
+      for (const { costs } of contenders) for (const all of costs.values()) all.splice(round - 1);
+    }
   }
-  printTable(apache, older, current);
+  printTable(others, older, current);
   print(`\nPer board, within ${MEMORY_MIB} MiB. Rounds: ${rounds}.`);
   print(`Measured on ${describeMachine(build.nodeVersion)}.`);
-  print('ZooKeeper runs without TLS. Its JVMs share their code, which lowers their PSS.');
+  if (values.check) checkCosts(older, current);
+  else print('ZooKeeper runs without TLS. Its JVMs share their code, which lowers their PSS.');
 }
 
 /** Each launch gets a new broker, so that no retained message causes extra work. */
@@ -127,7 +153,11 @@ function picketContender(name: string, build: PicketBuild): Contender {
   return { kind: { ...picketKind(name, build), launch }, build, costs: new Map() };
 }
 
-async function measureRound(contenders: readonly Contender[], times: IdleTimes): Promise<void> {
+async function measureRound(
+  contenders: readonly Contender[],
+  times: IdleTimes,
+  hasWorkloads: boolean,
+): Promise<void> {
   const entries = contenders.map((it) => ({
     ...it,
     groups: Array.from(
@@ -142,6 +172,7 @@ async function measureRound(contenders: readonly Contender[], times: IdleTimes):
   await withServers(launches, async (running) => {
     const all = entries.map(({ build, costs, groups }, index) => ({
       build,
+      servers: running[index] as RunningServers,
       connectString: running[index]?.ensemble?.connectString ?? '',
       pids: () => groups.flatMap((group) => group.pids),
       record: (cost: string, value: number) => costs.set(cost, [...(costs.get(cost) ?? []), value]),
@@ -149,6 +180,7 @@ async function measureRound(contenders: readonly Contender[], times: IdleTimes):
     await Promise.all(all.map((boards) => measureIdle(boards, times)));
     for (const boards of all) await measureWrites(boards);
     for (const boards of all) if (boards.build) measureCommands(boards, boards.build);
+    if (hasWorkloads) for (const boards of all) await measureWorkloads(boards);
   });
   for (const group of entries.flatMap(({ groups }) => groups)) group.remove();
 }
@@ -189,6 +221,17 @@ async function measureWrites({ connectString, pids, record }: Boards): Promise<v
   }
 }
 
+async function measureWorkloads({ servers, pids, record }: Boards): Promise<void> {
+  const context = { servers, durationMs: WORKLOAD_MS, warmupMs: 0 };
+  for (const [cost, work] of Object.entries(WORKLOADS)) {
+    await withDriver(context, { ...work, rate: null }, async (driver) => {
+      const readCpuMs = startBoardCpuMeter(pids());
+      const { answered } = await runChecked(driver);
+      record(cost, (readCpuMs() * 1000) / answered);
+    });
+  }
+}
+
 function measureCommands({ connectString, record }: Boards, build: PicketBuild): void {
   // A board has no extra certificates, and reading them would slow down every start.
   const picket = ['-u', 'NODE_EXTRA_CA_CERTS', ...build.command(1)];
@@ -208,9 +251,20 @@ function startBoardCpuMeter(pids: readonly number[]): () => number {
   return () => (readCpuMs() + childCpuMs(pids) - beforeMs) / SERVERS;
 }
 
-function printTable(apache: Contender, older: Contender, current: Contender): void {
-  const columns = [apache, older, current];
-  const rows = Object.values(COSTS).map((cost) => {
+function checkCosts(older: Contender, current: Contender): void {
+  const risen = [...current.costs].flatMap(([cost, after]) =>
+    compareCosts(older.costs.get(cost) ?? [], after).verdict === 'regression' ? [cost] : [],
+  );
+  print(`A cost has risen if its whole interval is above ${1 + TOLERANCE}.`);
+  print(risen.length === 0 ? 'No cost has risen.' : `These have risen: ${risen.join('; ')}.`);
+  if (risen.length > 0) process.exitCode = 1;
+}
+
+function printTable(others: readonly Contender[], older: Contender, current: Contender): void {
+  const columns = [...others, older, current];
+  const titles = [...Object.values(COSTS), ...Object.keys(WORKLOADS)];
+  const measured = titles.filter((cost) => current.costs.has(cost));
+  const rows = measured.map((cost) => {
     const medians = columns.map(({ costs }) => formatMedian(costs.get(cost) ?? []));
     const ratio = formatRatio(older.costs.get(cost) ?? [], current.costs.get(cost) ?? []);
     return [cost, ...medians, ratio];
@@ -230,4 +284,4 @@ function formatRatio(before: readonly number[], after: readonly number[]): strin
   return `${ratio.toFixed(2)} (${low.toFixed(2)} to ${high.toFixed(2)})`;
 }
 
-await runMain(main);
+await runMain(main, 2);
