@@ -56,10 +56,9 @@ export class Cgroup {
   /** By controller; on v2 both have the same one. `origin` is the cgroup of this process. */
   private readonly directories = new Map<string, { dir: string; origin: string }>();
 
-  /** `root` contains `proc` and `sys`. */
-  constructor({ memoryBytes, root = '/' }: { memoryBytes?: number; root?: string } = {}) {
-    const mount = path.join(root, 'sys/fs/cgroup');
-    const membership = fs.readFileSync(path.join(root, 'proc/self/cgroup'), 'utf8');
+  constructor({ memoryBytes }: { memoryBytes?: number } = {}) {
+    const mount = '/sys/fs/cgroup';
+    const membership = fs.readFileSync('/proc/self/cgroup', 'utf8');
     created += 1;
     const name = `picket-bench-${process.pid}-${created}`;
     this.isV2 = fs.existsSync(path.join(mount, 'cgroup.controllers'));
