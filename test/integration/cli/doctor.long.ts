@@ -11,6 +11,12 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, before, describe, it } from 'node:test';
 import type { FindingCode } from '../../../node/core/boards/finding.ts';
+import {
+  addressOf,
+  namespaceFile,
+  wrapInBoardNamespace,
+  wrapInNewNetwork,
+} from '../../../node/lab/boards/virtual/network.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
 import { awaitFirstFinding, doctorReport } from '../../helpers/commands/doctor-command.ts';
 import { REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -21,18 +27,15 @@ import { createCertificates, EXPIRED } from '../../helpers/tls/certificates.ts';
 
 const UID = 4242;
 const SIDS = [1, 2, 3];
-const HOSTS = `127.0.0.1 localhost\n${SIDS.map((n) => `10.0.0.${n} board${n}\n`).join('')}`;
+const HOSTS = `127.0.0.1 localhost\n${SIDS.map((n) => `${addressOf(n)} board${n}\n`).join('')}`;
 /** faketime leaves files in /dev/shm, which another user's process could trip over. */
 const ENTER = 'mount --bind "$0/hosts" /etc/hosts && mount -t tmpfs shm /dev/shm && exec "$@"';
 const AS_USER = ['setpriv', `--reuid=${UID}`, `--regid=${UID}`, '--clear-groups'];
 
 if (process.argv[2] !== 'isolated') {
-  const args = [...process.execArgv, import.meta.filename, 'isolated'];
-  const options = ['--net', '--mount', '--propagation', 'private'];
-  const { status } = spawnSync('unshare', [...options, process.execPath, ...args], {
-    stdio: 'inherit',
-  });
-  process.exit(status ?? 1);
+  const again = [process.execPath, ...process.execArgv, import.meta.filename, 'isolated'] as const;
+  const [program, ...args] = wrapInNewNetwork(SIDS.length, again);
+  process.exit(spawnSync(program, args, { stdio: 'inherit' }).status ?? 1);
 }
 
 const sh = (script: string): unknown => execFileSync('sh', ['-ec', script]);
@@ -53,7 +56,9 @@ class Board {
     this.dir = path.join(root, String(sid));
     this.file = path.join(this.dir, 'zoo.cfg');
     this.dataDir = path.join(this.dir, 'data');
-    this.prefix = ['ip', 'netns', 'exec', `b${sid}`, 'sh', '-c', ENTER, this.dir];
+    // Unlike nsenter, this also gives the command its own mounts, and the board's /sys.
+    const namespace = path.basename(namespaceFile(sid));
+    this.prefix = ['ip', 'netns', 'exec', namespace, 'sh', '-c', ENTER, this.dir];
   }
 
   write(name: string, text: string): void {
@@ -74,7 +79,8 @@ class Board {
   }
 
   sh(script: string): void {
-    execFileSync('ip', ['netns', 'exec', `b${this.sid}`, 'sh', '-ec', script], { cwd: this.dir });
+    const [program, ...args] = wrapInBoardNamespace(this.sid, ['sh', '-ec', script]);
+    execFileSync(program, args, { cwd: this.dir });
   }
 
   spawn(...command: string[]): Program {
@@ -101,7 +107,7 @@ class Board {
     this.write('key', 'the key that all boards share\n');
     setDate(this.dir, '+0');
     this.sh(`iptables -F; iptables -P INPUT ACCEPT; nft flush ruleset
-      ip addr flush eth0; ip addr add 10.0.0.${this.sid}/24 dev eth0; ip link set eth0 up
+      ip addr flush eth0; ip addr add ${addressOf(this.sid)}/24 dev eth0; ip link set eth0 up
       chmod 755 .; chgrp ${UID} key; chmod 640 key
       rm -rf data/*; [ ! -d saved ] || cp -a saved/. data
       echo ${this.sid} > data/myid; chown -R ${UID} data`);
@@ -155,15 +161,9 @@ async function certificateLines(expiredSid?: number): Promise<(board: Board) => 
 describe('picket doctor on three boards', () => {
   before(async () => {
     fs.chmodSync(root, 0o755);
-    mountTmpfs('/run', 'size=1m');
     sh(`cd ${root}; mkdir repo; touch node; mount --bind -r ${process.execPath} node
-      mount --bind -r ${REPO_DIR} repo
-      ip link add br0 type bridge; ip link set br0 up`);
-    for (const { sid, dataDir } of boards) {
-      mountTmpfs(dataDir, 'size=200m,mode=750');
-      sh(`ip netns add b${sid}; ip link add v${sid} type veth peer name eth0 netns b${sid}
-        ip link set v${sid} master br0 up; ip -n b${sid} link set lo up`);
-    }
+      mount --bind -r ${REPO_DIR} repo`);
+    for (const { dataDir } of boards) mountTmpfs(dataDir, 'size=200m,mode=750');
     for (const board of boards) await board.repair();
     await restartAll();
     await awaitHealthy();
@@ -353,17 +353,17 @@ describe('picket doctor on three boards', () => {
   it('names that do not resolve or lead elsewhere, and a changed address', async () => {
     three.write('hosts', HOSTS.replace('board1', 'other'));
     await three.expect('name', /board1, the host of server 1, does not resolve/);
-    three.write('hosts', HOSTS.replace('10.0.0.2', '127.0.1.1'));
+    three.write('hosts', HOSTS.replace(addressOf(2), '127.0.1.1'));
     await three.expect('name', /board2, .* loopback/);
     three.write(
       'hosts',
       HOSTS.replace(/board[12]/g, (it) => (it === 'board1' ? 'board2' : 'board1')),
     );
-    await three.expect('name', /board1, .* 10\.0\.0\.2 .* the address of server 2/);
+    await three.expect('name', /board1, .* 10\.77\.0\.12 .* the address of server 2/);
     three.write('hosts', HOSTS);
-    three.sh('ip addr flush eth0; ip addr add 10.0.0.33/24 dev eth0');
+    three.sh(`ip addr flush eth0; ip addr add ${addressOf(33)}/24 dev eth0`);
     await three.restart();
-    await three.expect('own-address', /10\.0\.0\.3\) is not an address of this machine/);
+    await three.expect('own-address', /10\.77\.0\.13\) is not an address of this machine/);
   });
 
   it('a full disk, a read-only one, and a damaged journal', async () => {

@@ -2,16 +2,17 @@
  * Virtual boards for the manual's commands. Each has its own network namespace, address, host name,
  * /etc and /var, so commands run exactly as printed. The boards are isolated from the machine and
  * its network. Commands run as an ordinary user, and servers as `picket`.
- * Linux only; the caller's pid namespace cleans up every process.
+ * The caller provides the lab network, and a pid namespace that cleans up every process.
  */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { addressOf, wrapInBoardNamespace } from '../../../node/lab/boards/virtual/network.ts';
 import { killOnExit, Program, until } from '../../helpers/system/processes.ts';
 import { runCommand } from '../../helpers/system/system-commands.ts';
 
 /** Three initial boards, and two that are added later. */
-const BOARDS = 5;
+export const BOARDS = 5;
 const SETTLE_MS = 30_000;
 
 /** A user namespace that an ordinary user has made maps only root, so everything runs as root. */
@@ -68,8 +69,6 @@ export class Boards {
   /** `dir` is an empty directory that the caller owns; `repository` has the built program. */
   static async make(dir: string, repository: string): Promise<Boards> {
     const boards = new Boards(dir, repository);
-    runCommand('ip', 'link', 'add', 'bridge', 'type', 'bridge', 'forward_delay', '0');
-    runCommand('ip', 'link', 'set', 'bridge', 'up');
     runCommand('mount', '-t', 'tmpfs', 'tmpfs', boards.backupDisk);
     for (const sid of boards.sids) await boards.add(sid);
     return boards;
@@ -133,7 +132,9 @@ export class Boards {
   }
 
   private async add(sid: number): Promise<void> {
-    const holder = spawn('unshare', ['--net', '--mount', '--uts', 'sleep', 'infinity']);
+    const hold = ['unshare', '--mount', '--uts', 'sleep', 'infinity'] as const;
+    const [program, ...args] = wrapInBoardNamespace(sid, hold);
+    const holder = spawn(program, args);
     killOnExit(holder);
     const pid = holder.pid ?? 0;
     this.pids.push(pid);
@@ -142,27 +143,9 @@ export class Boards {
       return fs.readlinkSync(`/proc/${pid}/ns/uts`) !== ours;
     });
     this.createFiles(sid);
-    const [port, address] = [`v${sid}`, `10.77.1.${sid}/24`];
-    runCommand(
-      'ip',
-      'link',
-      'add',
-      port,
-      'type',
-      'veth',
-      'peer',
-      'name',
-      'eth0',
-      'netns',
-      `${pid}`,
-    );
-    runCommand('ip', 'link', 'set', port, 'master', 'bridge', 'up');
     const mounts = ['etc', 'var'].map((it) => `mount --rbind ${this.fileOn(sid, it)} /${it}`);
     const setUp = [
       `hostname board${sid}`,
-      'ip link set lo up',
-      `ip address add ${address} dev eth0`,
-      'ip link set eth0 up',
       `mount --bind /etc/ssl ${this.fileOn(sid, 'etc/ssl')}`,
       ...mounts,
       `mount --bind ${this.backups} /var/backups`,
@@ -197,7 +180,7 @@ export class Boards {
         fs.writeFileSync(target, `${others}${name}:x:${line}\n`);
       }
     }
-    const names = this.sids.map((it) => `10.77.1.${it} board${it}.local`);
+    const names = this.sids.map((it) => `${addressOf(it)} board${it}.local`);
     const hosts = ['127.0.0.1 localhost', ...names].join('\n');
     fs.writeFileSync(this.fileOn(sid, 'etc/hosts'), `${hosts}\n`);
   }

@@ -5,19 +5,16 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { wrapInNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
 import { SOFTWARE } from '../../helpers/interop/software.ts';
 import { pages, portableBlocksOf, SETTING_UP } from '../../helpers/repository/pages.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
+import { BOARDS } from './boards.ts';
 
 const INSIDE = path.join(import.meta.dirname, 'inside.js');
 const TIMEOUT_MS = 300_000;
-const isRoot = process.getuid?.() === 0;
-/** Other users become root through a user namespace, if the kernel allows it. */
-const NAMESPACES = [
-  ...(isRoot ? [] : ['--user', '--map-root-user']),
-  ...['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'],
-];
+const PID_NAMESPACE = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child'] as const;
 
 /** Other programs that the manual uses, and their Debian packages. */
 const PROGRAMS = { ip: 'iproute2', curl: 'curl', openssl: 'openssl' };
@@ -28,8 +25,8 @@ function missing(): string | undefined {
   const software = [SOFTWARE.mosquitto, SOFTWARE.kazoo].filter((it) => !it.isPresent());
   const packages = [...programs.map(([, name]) => name), ...software.flatMap((it) => it.packages)];
   if (packages.length > 0) return `apt-get install ${packages.join(' ')}`;
-  const { status } = spawnSync('unshare', [...NAMESPACES, 'ip', 'link']);
-  return status === 0 ? undefined : 'namespaces are not available';
+  const [program, ...args] = wrapInNewNetwork(1, [...PID_NAMESPACE, 'true']);
+  return spawnSync(program, args).status === 0 ? undefined : 'namespaces are not available';
 }
 
 const withCommands = pages()
@@ -50,7 +47,8 @@ describe("the manual's commands", options, () => {
     it(`run as printed in ${names.join(', ')}`, { timeout: TIMEOUT_MS }, async () => {
       const dir = tempDir();
       const node = [process.execPath, ...SOURCE_MAPS, INSIDE, dir, ...names];
-      await new Program('unshare', [...NAMESPACES, ...node]).awaitSuccess(TIMEOUT_MS);
+      const [program, ...args] = wrapInNewNetwork(BOARDS, [...PID_NAMESPACE, ...node]);
+      await new Program(program, args).awaitSuccess(TIMEOUT_MS);
     });
   }
 });
