@@ -34,7 +34,10 @@ after(() => rig.stop());
 
 test('the Ansible guide sets up an ensemble', async () => {
   fs.symlinkSync(COLLECTION_DIR, path.join(rig.dir, 'ansible'));
-  const blocks = blocksOf(readFile('docs/setups/ansible.md'));
+  // The `ansible-guide` trial checks the playbooks' output, and the other sections.
+  const blocks = blocksOf(readPage('docs/setups/ansible.md#setting-up-a-cluster')).filter(
+    ({ note }) => note !== 'not run: sample output',
+  );
   for (const { language, note, text } of blocks) {
     const typed = text.replaceAll('192.168.1.', '10.77.0.').replace(DOWNLOADS, '');
     if (language === 'ini') fs.writeFileSync(path.join(rig.dir, 'inventory.ini'), typed);
