@@ -19,7 +19,8 @@ export const ACCESS_BUGS: readonly Bug[] = [
     from: `if (!scope.isAllowed(parent.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);
   const node = overlay.get(path);`,
     to: `const node = overlay.get(path);
-  if (node !== null && !scope.isAllowed(node.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);`,
+  if (node !== null && !scope.isAllowed(node.acl, Perms.delete))
+    return errorTxn(ErrorCode.noAuth);`,
     narrow: faultFreePlan,
     seedsMax: 10,
   },
