@@ -131,12 +131,11 @@ export const SUITES = {
       'sim/main --first 1 --seeds 32 --seconds 20 --words',
       'sim/main --first 3 --seeds 40 --seconds 60 --members',
       'sim/main --first 1 --seeds 100 --self-care',
-      '--quick --slow sim/failover replication/writes zab/random zab/membership',
+      '--quick --slow sim/failover replication/writes zab/membership',
     ],
     env: {
       PICKET_FAILOVER_SEEDS: '6',
       PICKET_WRITES: '8000',
-      PICKET_ZAB_SEEDS: '60',
       PICKET_MEMBERS_SEEDS: '25',
     },
     minutes: 10,

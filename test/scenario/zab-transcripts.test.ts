@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Output } from '../../node/core/zab/outputs.ts';
-import { ClusterNode } from '../helpers/zab/zab-cluster-node.ts';
+import { LabNode } from '../helpers/zab/zab-lab-node.ts';
 import { findViolation } from '../helpers/zab/zab-lab-rules.ts';
 import { parseZxid } from '../helpers/zab/zab-text.ts';
 import { checkTranscript, rerun, transcriptNames } from '../helpers/zab/zab-transcript.ts';
@@ -20,8 +20,8 @@ describe('transcripts', () => {
   });
 
   it('fail on a violated durability rule, regardless of their expectations', () => {
-    const node = new ClusterNode(1);
-    const others = [node, new ClusterNode(2), new ClusterNode(3)];
+    const node = new LabNode(1);
+    const others = [node, new LabNode(2), new LabNode(3)];
     const isQuorum = (sids: ReadonlySet<number>): boolean => sids.size > 1;
     const zxid = parseZxid('1.1');
     const ack: Output = { type: 'send', link: 1, message: { type: 'ack', zxid } };

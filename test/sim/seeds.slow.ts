@@ -20,6 +20,13 @@ test('ensembles under random faults violate no rule', async () => {
   assert.ok(committed > SEEDS * 100, `only ${committed} transactions were committed`);
 });
 
+test('seven voters violate no rule either', async () => {
+  const plan = { ...generatePlan(2, DURATION_MS / 2), participants: 7, observers: 0 };
+  const { violation, trace, committed } = await run(plan, { linesMax: 60 });
+  assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
+  assert.ok(committed > 50, `only ${committed} transactions were committed`);
+});
+
 test('clients of the surviving servers stay connected through a failover', async () => {
   let leaderFailures = 0;
   for (let seed = 1; seed <= LEADER_SEEDS; seed += 1) {

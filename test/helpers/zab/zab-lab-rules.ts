@@ -5,14 +5,14 @@
 import type { HistoryState } from '../../../node/core/zab/history.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { counterOf, epochOf, type Zxid } from '../../../node/core/zxid.ts';
-import { type ClusterNode, foldRecords } from './zab-cluster-node.ts';
+import { foldRecords, type LabNode } from './zab-lab-node.ts';
 import { zxidText } from './zab-text.ts';
 
 /** Describes the rule that `node` violates with this output, or returns null. */
 export function findViolation(
-  node: ClusterNode,
+  node: LabNode,
   output: Output,
-  others: Iterable<ClusterNode>,
+  others: Iterable<LabNode>,
   containsQuorum: (sids: ReadonlySet<number>) => boolean,
 ): string | null {
   if (output.type === 'send' && output.message.type === 'ack') {

@@ -4,14 +4,16 @@
  * It reproduces schedules that a random run would rarely hit.
  */
 import assert from 'node:assert/strict';
+import type { Prng } from '../../../node/core/prng.ts';
+import type { ZabConfig } from '../../../node/core/zab/context.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { ZabPeer } from '../../../node/core/zab/peer.ts';
 import { voterListOf } from '../../../node/core/zab/voter-list.ts';
-import { ClusterNode } from './zab-cluster-node.ts';
-import { zabConfig } from './zab-config.ts';
+import { type ZabConfigOptions, zabConfig } from './zab-config.ts';
+import { LabNode } from './zab-lab-node.ts';
 import { findViolation } from './zab-lab-rules.ts';
 import {
   entriesText,
@@ -23,7 +25,8 @@ import {
 } from './zab-text.ts';
 
 /**
- * A queued event. Channels: `1->2` (packets), `votes 1->2`, `dial 1->2`, `disk 1`, `snapshot 1`.
+ * A queued event. Channels: `1->2` (packets), `votes 1->2`, `dial 1->2`, `disk 1`, `snapshot 1`,
+ * `files 1`.
  */
 interface Event {
   readonly channel: string;
@@ -39,17 +42,17 @@ interface Link {
   readonly acceptor: number;
 }
 
-export interface LabOptions {
-  readonly participants: number;
-  readonly observers?: number;
-  readonly containsQuorum?: (sids: ReadonlySet<number>) => boolean;
+export interface LabOptions extends Omit<ZabConfigOptions, 'sid'> {
+  /** Picks the channel of each next event. Without it, the oldest event runs first. */
+  readonly prng?: Prng;
 }
 
 /** More events than any schedule needs without advancing time. */
 const EVENTS_MAX = 5000;
+const POLL_MS = 50;
 
 export class ZabLab {
-  readonly nodes = new Map<number, ClusterNode>();
+  readonly nodes = new Map<number, LabNode>();
   nowMs = 0;
   /** One line for each event and each of its effects. */
   trace: string[] = [];
@@ -59,37 +62,40 @@ export class ZabLab {
   readonly brokenRules: string[] = [];
   /** The transactions that a leader has acknowledged to clients. */
   readonly acknowledged: HistoryEntry[] = [];
+  onOutput: ((sid: number, output: Output) => void) | null = null;
   private readonly agreed: { by: number; entry: HistoryEntry }[] = [];
   private queue: Event[] = [];
   private readonly links = new Map<number, Link>();
   private nextLink = 1;
   private readonly held = new Set<string>();
-  /** The side of the partition each peer is on. */
-  private sides = new Map<number, number>();
+  private readonly cuts = new Set<string>();
   private readonly options: LabOptions;
 
   constructor(options: LabOptions) {
     this.options = options;
     for (let sid = 1; sid <= options.participants + (options.observers ?? 0); sid += 1) {
-      this.nodes.set(sid, new ClusterNode(sid));
+      this.nodes.set(sid, new LabNode(sid));
     }
   }
 
-  node(sid: number): ClusterNode {
+  node(sid: number): LabNode {
     const node = this.nodes.get(sid);
     assert.ok(node, `unknown peer ${sid}`);
     return node;
   }
 
-  start(sid: number): void {
+  start(sid: number, overrides: Partial<ZabConfig> = {}): void {
     const node = this.node(sid);
     assert.equal(node.peer, null, `peer ${sid} is already running`);
     node.incarnation += 1;
     const state = node.recover();
     const logged = entriesText(state.entries);
     this.traceEvent(`${sid} starts with [${entriesText(node.tree)}] applied, [${logged}] logged`);
-    const config = zabConfig({ ...this.options, sid });
-    node.peer = new ZabPeer(config, state, { remembered: [voterListOf(config.verifier)] });
+    const config = { ...zabConfig({ ...this.options, sid }), ...overrides };
+    node.peer = new ZabPeer(config, state, {
+      remembered: node.remembered ?? [voterListOf(config.verifier)],
+      ensemble: config.newEnsembleId === undefined ? null : node.ensemble,
+    });
     node.role = 'looking';
     node.halted = null;
     this.input(node, { type: 'start' });
@@ -108,8 +114,17 @@ export class ZabLab {
 
   /** Partitions the peers into groups. A peer in no group is isolated. */
   cut(groups: readonly (readonly number[])[]): void {
-    for (const sid of this.nodes.keys()) this.sides.set(sid, -sid);
-    for (const [side, sids] of groups.entries()) for (const sid of sids) this.sides.set(sid, side);
+    this.heal();
+    const sids = [...this.nodes.keys()];
+    const pairs = sids.flatMap((a) => sids.map((b) => [a, b] as const));
+    this.cutPairs(
+      pairs.filter((pair) => !groups.some((it) => pair.every((sid) => it.includes(sid)))),
+    );
+  }
+
+  /** Cuts the network between these peers, in addition to earlier cuts. */
+  cutPairs(pairs: readonly (readonly [number, number])[]): void {
+    for (const [dialer, acceptor] of pairs) this.cuts.add(pairKey({ dialer, acceptor }));
     for (const link of [...this.links.values()]) {
       if (this.isCut(link.dialer, link.acceptor)) this.closeLink(link, 'partition');
     }
@@ -120,7 +135,7 @@ export class ZabLab {
   }
 
   heal(): void {
-    this.sides = new Map();
+    this.cuts.clear();
   }
 
   /** Resets the connections between two peers. */
@@ -149,22 +164,21 @@ export class ZabLab {
     this.queue = this.queue.filter((event) => event.channel !== channel);
   }
 
-  /** Runs all events that are not held, oldest first. */
+  /** Runs all events that are not held. */
   run(): void {
     for (let events = 0; this.next(); events += 1) {
       assert.ok(events < EVENTS_MAX, 'the peers exchange messages forever');
     }
   }
 
-  /** Runs the oldest event that is not held. Returns false if there is none. */
+  /** Runs one event that is not held. Returns false if there is none. */
   next(): boolean {
-    const blocked = new Set<string>();
-    const index = this.queue.findIndex((event) => {
-      if (this.isHeld(event)) blocked.add(event.channel);
-      return !blocked.has(event.channel);
-    });
-    const [event] = index === -1 ? [] : this.queue.splice(index, 1);
+    const heads = new Map<string, Event>();
+    for (const event of this.queue) if (!heads.has(event.channel)) heads.set(event.channel, event);
+    const ready = [...heads.values()].filter((event) => !this.isHeld(event));
+    const event = ready.length > 1 ? (this.options.prng?.pick(ready) ?? ready[0]) : ready[0];
     if (event === undefined) return false;
+    this.queue.splice(this.queue.indexOf(event), 1);
     if (event.text !== '') this.traceEvent(event.text);
     event.run();
     return true;
@@ -175,7 +189,7 @@ export class ZabLab {
     const end = this.nowMs + ms;
     for (;;) {
       this.run();
-      let nextNode: ClusterNode | undefined;
+      let nextNode: LabNode | undefined;
       for (const node of this.nodes.values()) {
         if (deadlineOf(node) <= end && deadlineOf(node) < deadlineOf(nextNode)) nextNode = node;
       }
@@ -184,6 +198,19 @@ export class ZabLab {
       this.input(nextNode, { type: 'tick', pausedMs: this.nowMs - deadlineOf(nextNode) });
     }
     this.nowMs = end;
+  }
+
+  /** Advances time until `condition` holds. Returns false if it does not within `limitMs`. */
+  waitUntil(condition: () => boolean, limitMs = 60_000): boolean {
+    for (const endMs = this.nowMs + limitMs; !condition(); this.wait(POLL_MS)) {
+      if (this.nowMs >= endMs) return false;
+    }
+    return true;
+  }
+
+  /** The running peers that consider themselves the leader. */
+  get leaders(): number[] {
+    return [...this.nodes.values()].filter(({ role }) => role === 'leading').map(({ sid }) => sid);
   }
 
   write(sid: number, text: string): void {
@@ -209,13 +236,7 @@ export class ZabLab {
     this.input(this.node(sid), { type, reason: 'asked to', untilMs: this.nowMs });
   }
 
-  private isQuorum(sids: ReadonlySet<number>): boolean {
-    const { participants, containsQuorum } = this.options;
-    if (containsQuorum !== undefined) return containsQuorum(sids);
-    return [...sids].filter((sid) => sid <= participants).length * 2 > participants;
-  }
-
-  private input(node: ClusterNode, input: Input): void {
+  input(node: LabNode, input: Input): void {
     const { peer, incarnation } = node;
     if (peer === null) return;
     const previousState = peer.state;
@@ -226,12 +247,19 @@ export class ZabLab {
     }
   }
 
-  private execute(node: ClusterNode, output: Output): void {
+  private isQuorum(sids: ReadonlySet<number>): boolean {
+    const { participants, containsQuorum } = this.options;
+    if (containsQuorum !== undefined) return containsQuorum(sids);
+    return [...sids].filter((sid) => sid <= participants).length * 2 > participants;
+  }
+
+  private execute(node: LabNode, output: Output): void {
     const { sid } = node;
     const violation = findViolation(node, output, this.nodes.values(), (sids) =>
       this.isQuorum(sids),
     );
     if (violation !== null) this.brokenRules.push(`${sid}: ${violation}`);
+    this.onOutput?.(sid, output);
     switch (output.type) {
       case 'notify':
         return this.vote(node, output);
@@ -265,7 +293,7 @@ export class ZabLab {
   }
 
   /** Handles the outputs that are local to the board. */
-  private executeLocally(node: ClusterNode, output: Output): void {
+  private executeLocally(node: LabNode, output: Output): void {
     const { sid } = node;
     switch (output.type) {
       case 'append':
@@ -283,6 +311,19 @@ export class ZabLab {
           this.input(node, { type: 'snapshotInstalled', token });
         });
       }
+      case 'storeVoters':
+        return this.enqueue(`files ${sid}`, `${sid} has written its voters`, () => {
+          node.remembered = output.lists;
+          this.input(node, { type: 'votersStored', token: output.token });
+        });
+      case 'storeId':
+        return this.enqueue(`files ${sid}`, `${sid} has written its id`, () => {
+          node.ensemble = output.ensemble;
+          // The power may fail after the write, and before the peer learns of it.
+          this.enqueue(`files ${sid}`, '', () => {
+            this.input(node, { type: 'idStored', token: output.token });
+          });
+        });
       case 'adoptSnapshot':
         assert.equal(node.staged?.token, output.token);
         node.tree = [...(node.staged?.tree ?? [])];
@@ -302,7 +343,7 @@ export class ZabLab {
     }
   }
 
-  private apply(node: ClusterNode, entry: HistoryEntry): void {
+  private apply(node: LabNode, entry: HistoryEntry): void {
     const index = node.tree.length;
     const expected = this.agreed[index];
     // Assign by index instead of appending: peers may start with non-empty trees.
@@ -318,13 +359,13 @@ export class ZabLab {
     this.traceEffect(node.sid, `acknowledges ${entryText(entry)} to its client`);
   }
 
-  private flush(node: ClusterNode): void {
+  private flush(node: LabNode): void {
     for (const token of node.completeFlush(node.inFlight.length)) {
       this.input(node, { type: 'durable', token });
     }
   }
 
-  private vote(node: ClusterNode, output: Extract<Output, { readonly type: 'notify' }>): void {
+  private vote(node: LabNode, output: Extract<Output, { readonly type: 'notify' }>): void {
     const { to, notification } = output;
     if (this.isCut(node.sid, to)) return;
     const text = `${node.sid}->${to} ${notificationText(notification)}`;
@@ -333,7 +374,7 @@ export class ZabLab {
     });
   }
 
-  private dial(node: ClusterNode, to: number, attempt: number): void {
+  private dial(node: LabNode, to: number, attempt: number): void {
     const target = this.node(to);
     if (target.peer === null || target.halted !== null || this.isCut(node.sid, to)) {
       this.traceEffect(node.sid, 'is refused');
@@ -347,7 +388,7 @@ export class ZabLab {
     this.input(node, { type: 'linkUp', attempt, link: link.id });
   }
 
-  private send(node: ClusterNode, id: number, message: ZabMessage): void {
+  private send(node: LabNode, id: number, message: ZabMessage): void {
     const link = this.links.get(id);
     if (link === undefined) return;
     const to = link.dialer === node.sid ? link.acceptor : link.dialer;
@@ -394,7 +435,7 @@ export class ZabLab {
   }
 
   private isCut(a: number, b: number): boolean {
-    return this.sides.size > 0 && this.sides.get(a) !== this.sides.get(b);
+    return a !== b && this.cuts.has(pairKey({ dialer: a, acceptor: b }));
   }
 
   private traceEvent(text: string): void {
@@ -406,7 +447,7 @@ export class ZabLab {
   }
 }
 
-function deadlineOf(node: ClusterNode | undefined): number {
+function deadlineOf(node: LabNode | undefined): number {
   return node?.peer?.deadlineMs ?? Number.POSITIVE_INFINITY;
 }
 

@@ -1,4 +1,4 @@
-/** What the records of simulated ensembles tell about their elections. */
+/** What the records of scripted ensembles tell about their elections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeHistory, encodeHistory } from '../../../../node/admin/events/event-format.ts';
@@ -12,20 +12,22 @@ import {
   tellElection,
 } from '../../../../node/core/elections/election-story.ts';
 import { serverName, summarizeRecord } from '../../../../node/core/elections/election-text.ts';
-import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
+import { Prng } from '../../../../node/core/prng.ts';
+import { ZabLab } from '../../../helpers/zab/zab-lab.ts';
 
 function startCluster(participants: number, seed = 1, observers = 0) {
-  const cluster = new ZabCluster({ seed, participants, observers });
+  const prng = new Prng(seed);
+  const cluster = new ZabLab({ participants, observers, prng });
   const running = () => [...cluster.nodes.values()].filter(({ peer }) => peer !== null);
   const recordsOf = (sid: number) => cluster.node(sid).peer?.elections.records;
-  const leaderSid = () => running().find(({ role }) => role === 'leading')?.sid;
+  const leaderSid = () => cluster.leaders[0];
   const settle = (): number => {
     const isSettled = () => {
       const leader = leaderSid();
       return running().every(({ peer }) => peer?.isServing && peer.leaderSid === leader);
     };
-    cluster.runUntil(isSettled, 600_000, 'all running servers have one leader');
-    cluster.runFor(200);
+    assert.ok(cluster.waitUntil(isSettled), 'all running servers have one leader');
+    cluster.wait(200);
     return isSettled() ? (leaderSid() ?? 0) : settle();
   };
   const lastOf = (sid: number): ElectionRecord => recordsOf(sid)?.at(-1) ?? assert.fail();
@@ -35,13 +37,13 @@ function startCluster(participants: number, seed = 1, observers = 0) {
     return tellElection(lastOf(settle()), new Map([...sources, ...overrides]), serverName);
   };
   const write = (): void => {
-    cluster.propose('x');
-    cluster.runFor(1500);
+    for (const sid of cluster.leaders) cluster.write(sid, 'x');
+    cluster.wait(1500);
   };
-  cluster.startAll();
+  for (const sid of cluster.nodes.keys()) cluster.start(sid);
   settle();
   write();
-  return { cluster, settle, lastOf, recordsOf, tell, write };
+  return { cluster, prng, settle, lastOf, recordsOf, tell, write };
 }
 
 test('equal histories: the higher id wins, and the dead leader has no part', () => {
@@ -73,7 +75,7 @@ test('newer writes win, and the loser reports how it caught up', () => {
 
 test('a later epoch wins, and the loser discards its uncommitted write', () => {
   const { cluster, tell, settle, write } = startCluster(3);
-  for (const sid of [1, 2]) cluster.partition(3, sid);
+  cluster.cut([[1, 2]]);
   write();
   cluster.crash(3);
   cluster.heal();
@@ -83,6 +85,15 @@ test('a later epoch wins, and the loser discards its uncommitted write', () => {
   const { summary, parts } = tell();
   assert.equal(summary, 'Server 1 won: it was in a later epoch than server 3.');
   assert.match(parts[1]?.text ?? '', /discarded uncommitted writes/);
+});
+
+test('a server that needed several attempts says why', () => {
+  const { cluster, tell } = startCluster(3);
+  cluster.hold('dial 1->2');
+  cluster.crash(3);
+  cluster.wait(3000);
+  cluster.release('dial 1->2');
+  assert.match(tell().parts[0]?.text ?? '', /It needed \d attempts; the last began with: \w/);
 });
 
 test('a degraded board declines, and only its own record knows why', () => {
@@ -99,7 +110,7 @@ test('a degraded board declines, and only its own record knows why', () => {
 test('a transfer has a reason and no votes', () => {
   const { cluster, tell } = startCluster(3);
   cluster.input(cluster.node(3), { type: 'transferLeadership', reason: '84 °C', untilMs: 1e9 });
-  cluster.runFor(3000);
+  cluster.wait(3000);
   const { summary, diagram } = tell();
   assert.match(summary, /^Server [12] took over: server 3 transferred leadership to it \(84 °C\)/);
   assert.equal(diagram, null);
@@ -121,9 +132,9 @@ test('a server that returns has joined, and knows nothing about the votes', () =
 
 test('random failovers: each change of a vote follows a message with that vote', () => {
   for (let seed = 1; seed <= 8; seed += 1) {
-    const { cluster, tell, settle, recordsOf, write } = startCluster(5, seed, 4);
+    const { cluster, prng, tell, settle, recordsOf, write } = startCluster(5, seed, 4);
     for (let round = 0; round < 3; round += 1) {
-      const victims = [settle(), 1 + cluster.prng.below(5)];
+      const victims = new Set([settle(), 1 + prng.below(5)]);
       for (const sid of victims) cluster.crash(sid);
       const { diagram, parts } = tell();
       const { parties = [], steps = [] } = diagram ?? {};
@@ -152,18 +163,18 @@ test('the records are bounded', () => {
   const { cluster, settle, recordsOf, lastOf } = startCluster(3);
   for (let i = 0; i < 2 * ELECTIONS_MAX; i += 1) {
     cluster.input(cluster.node(settle()), { type: 'resign', reason: 'test' });
-    cluster.runFor(100);
+    cluster.wait(100);
   }
   settle();
   assert.equal(recordsOf(1)?.length, ELECTIONS_MAX);
   for (const sid of [2, 3]) cluster.crash(sid);
-  cluster.runFor(5000);
+  cluster.wait(5000);
   for (let electionEpoch = 100; electionEpoch < 200; electionEpoch += 1) {
     const vote = { leader: 2, zxid: 0, peerEpoch: 0, state: 0, version: 2, config: '' } as const;
     const notification = { ...vote, electionEpoch };
     cluster.input(cluster.node(1), { type: 'notification', from: 2, notification });
   }
-  cluster.runFor(1000);
+  cluster.wait(1000);
   cluster.start(2);
   settle();
   assert.equal(lastOf(1).votes.length, VOTES_MAX);

@@ -1,58 +1,75 @@
 /** Agreement on the ensemble id, with crashes, partitions and downgrades at each step. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { Prng } from '../../../../node/core/prng.ts';
 import { History } from '../../../../node/core/zab/history.ts';
 import { lastBeforeLoss } from '../../../../node/core/zab/lost-writes.ts';
-import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
-import { buildHistoryState, type DriverOptions } from '../../../helpers/zab/zab-driver.ts';
+import {
+  buildHistoryState,
+  type DriverOptions,
+  PeerDriver,
+} from '../../../helpers/zab/zab-driver.ts';
+import { ZabLab } from '../../../helpers/zab/zab-lab.ts';
+import { expectThat } from '../../../helpers/zab/zab-lab-expectations.ts';
 import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 const { PICKET_ID_SEEDS: SEEDS = '120' } = process.env;
+const ROUNDS = 80;
+const ROUND_MS = 100;
 
 /** Returns the ids that were ever proposed. */
 function runAgreement(seed: number, participants: number, hasDowngrades: boolean): Set<string> {
-  const cluster = new ZabCluster({ seed, participants, observers: seed % 2 });
-  const { prng, time, nodes } = cluster;
+  const prng = new Prng(seed);
+  const voters = Array.from({ length: participants }, (_, index) => index + 1);
+  const lab = new ZabLab({ participants, observers: seed % 2, voters, prng });
+  const nodes = [...lab.nodes.values()];
   const [proposed, settled] = [new Set<string>(), new Set<string>()];
-  let areFaultsDisabled = false;
-  const randomSid = (): number => 1 + prng.below(nodes.size);
-  const restart = (sid: number): void => {
-    cluster.crash(sid);
-    time.at(time.nowMs + prng.below(2500), () => {
-      if (cluster.node(sid).peer !== null) return;
-      cluster.node(sid).usesIds = areFaultsDisabled || !hasDowngrades || !prng.oneIn(3);
-      cluster.start(sid);
-    });
+  const downgraded = new Set<number>();
+  let storingSid: number | null = null;
+  lab.onOutput = (sid, output) => {
+    assert.notEqual(output.type, 'halt', `seed ${seed}: ${sid} halts`);
+    if (output.type !== 'storeId') return;
+    (output.ensemble.isSettled ? settled : proposed).add(output.ensemble.id);
+    assert.ok(settled.size <= 1, `seed ${seed}: ${sid} settles on a second id`);
+    if (!prng.oneIn(4)) storingSid = sid;
+  };
+  const start = (sid: number, isDowngraded: boolean): void => {
+    if (isDowngraded) downgraded.add(sid);
+    else downgraded.delete(sid);
+    lab.start(sid, isDowngraded ? {} : { newEnsembleId: `${sid}.${lab.node(sid).incarnation}` });
   };
   const injectFault = (sid: number): void => {
-    if (areFaultsDisabled) return;
-    if (prng.oneIn(8)) for (const memberSid of nodes.keys()) restart(memberSid);
-    else if (!prng.oneIn(3)) restart(sid);
-    else {
-      for (const other of nodes.keys()) if (other !== sid) cluster.partition(sid, other);
-      time.at(time.nowMs + prng.below(2500), () => cluster.heal());
+    if (prng.oneIn(8)) for (const node of nodes) lab.crash(node.sid);
+    else if (!prng.oneIn(3)) lab.crash(sid);
+    else lab.cutPairs(nodes.map((node) => [sid, node.sid]));
+  };
+  for (const { sid } of nodes) start(sid, false);
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (const node of nodes) {
+      if (node.peer !== null && node.peer.deadlineMs <= lab.nowMs)
+        lab.input(node, { type: 'tick', pausedMs: 0 });
     }
-  };
-  cluster.onStoreId = (sid, { id, isSettled }) => {
-    (isSettled ? settled : proposed).add(id);
-    if (settled.size > 1) cluster.fail(`${sid} settles on a second id`);
-    if (prng.oneIn(4)) return;
-    const victim = prng.oneIn(3) ? randomSid() : sid;
-    time.at(time.nowMs + prng.below(25), () => injectFault(victim));
-  };
-  for (const node of nodes.values()) node.usesIds = true;
-  cluster.startAll();
-  for (let round = 0; round < 8; round += 1) {
-    cluster.runFor(1000);
-    cluster.propose('write');
-    if (hasDowngrades) injectFault(randomSid());
+    while (lab.next()) {
+      if (storingSid === null || !prng.oneIn(3)) continue;
+      injectFault(prng.oneIn(3) ? prng.pick(nodes).sid : storingSid);
+      storingSid = null;
+    }
+    if (prng.oneIn(10)) for (const sid of lab.leaders) lab.write(sid, 'write');
+    if (hasDowngrades && prng.oneIn(10)) injectFault(prng.pick(nodes).sid);
+    if (prng.oneIn(12)) lab.heal();
+    for (const { sid, peer } of nodes) {
+      if (peer === null && prng.oneIn(12)) start(sid, hasDowngrades && prng.oneIn(3));
+    }
+    lab.nowMs += ROUND_MS;
   }
-  areFaultsDisabled = true;
-  cluster.heal();
-  for (const node of nodes.values()) if (!node.usesIds) restart(node.sid);
+  lab.heal();
+  for (const sid of downgraded) lab.crash(sid);
+  for (const { sid, peer } of nodes) if (peer === null) start(sid, false);
   const isDone = (): boolean =>
-    cluster.isSettled() && [...nodes.values()].every(({ ensemble }) => ensemble?.isSettled);
-  cluster.runUntil(isDone, 60_000, 'every member serves with the settled id');
+    nodes.every(({ peer, ensemble }) => peer?.isServing && ensemble?.isSettled);
+  assert.ok(lab.waitUntil(isDone), `seed ${seed}: every member serves with the settled id`);
+  expectThat(lab, 'one history');
+  assert.deepEqual(lab.brokenRules, []);
   return proposed;
 }
 
@@ -65,6 +82,15 @@ for (const hasDowngrades of [false, true]) {
     assert.ok(contestedRuns > Number(SEEDS) / 20, `leaders competed in only ${contestedRuns} runs`);
   });
 }
+
+it('a downgraded voter, which may have an id that it cannot report, completes no quorum', () => {
+  const driver = new PeerDriver({ config: { newEnsembleId: 'new' } });
+  driver.establish();
+  assert.equal(driver.peer.ensembleId, null);
+  driver.connectLearner(30, 3, 0, false, { ensemble: null });
+  driver.ackEpoch(30, 0, '0.0');
+  assert.deepEqual(driver.peer.ensembleId, { id: 'new', isSettled: false, epoch: 1 });
+});
 
 it('a leader detects lost writes from its history, or from the epochs that it joined', () => {
   const findLoss = (committed: string, options: DriverOptions): string | null => {

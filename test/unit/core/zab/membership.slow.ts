@@ -4,27 +4,40 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
+import { Prng } from '../../../../node/core/prng.ts';
+import type { Input } from '../../../../node/core/zab/inputs.ts';
+import { zabConfig } from '../../../helpers/zab/zab-config.ts';
+import { ZabLab } from '../../../helpers/zab/zab-lab.ts';
+import type { LabNode } from '../../../helpers/zab/zab-lab-node.ts';
 
 const { PICKET_MEMBERS_SEEDS, PICKET_MEMBERS_FIRST } = process.env;
 const SEEDS = Number(PICKET_MEMBERS_SEEDS ?? 8);
 const FIRST = Number(PICKET_MEMBERS_FIRST ?? 1);
 const BOARDS = 5;
 
-class Ensemble extends ZabCluster {
+class Ensemble extends ZabLab {
   /** Every list that has been in force, the current one last. */
-  readonly lists: (readonly number[])[] = [];
-  private writes = 0;
-
+  readonly lists: (readonly number[])[];
+  readonly log: string[] = [];
+  readonly prng: Prng;
   /** The sid of a server that runs ZooKeeper or an earlier Picket version; -1 for none. */
   readonly legacy: number;
+  private readonly seed: number;
+  private writes = 0;
 
   constructor(seed: number, voters: readonly number[], legacy = -1) {
-    super({ seed, participants: BOARDS, legacy: new Set([legacy]) });
+    const prng = new Prng(seed);
+    super({ participants: BOARDS, prng });
+    this.prng = prng;
+    this.seed = seed;
     this.legacy = legacy;
-    this.lists.push(voters);
-    this.configureAll(voters);
-    this.startAll();
+    this.lists = [voters];
+    this.onOutput = (sid, output) => {
+      if (output.type === 'log') this.log.push(`${sid} ${output.text}`);
+      if (output.type === 'halt') this.fail(`${sid} halts: ${output.text}`);
+    };
+    for (const node of this.nodes.values()) node.remembered = [];
+    this.restartAll();
     this.runUntilCommitted();
   }
 
@@ -32,46 +45,45 @@ class Ensemble extends ZabCluster {
     return this.lists.at(-1) ?? [];
   }
 
-  override fail(reason: string): never {
-    const lists = [...this.nodes.values()].map(({ sid, voters, remembered }) => {
-      return `${sid} has ${voters} and remembers ${remembered.join(' and ')}`;
-    });
-    return super.fail(`${reason}; lists: ${this.lists.join(' | ')}; ${lists.join('; ')}`);
-  }
-
-  configureAll(voters: readonly number[]): void {
-    for (const node of this.nodes.values()) node.voters = voters;
+  /** An earlier version does not see the voter lists in FOLLOWERINFO. */
+  override input(node: LabNode, input: Input): void {
+    if (node.sid !== this.legacy || input.type !== 'message') return super.input(node, input);
+    if (input.message.type !== 'learnerInfo') return super.input(node, input);
+    const { voters: _voters, rememberedVoters: _remembered, ...message } = input.message;
+    super.input(node, { ...input, message });
   }
 
   /** Restarts with a zoo.cfg that has these voters and omits all sids above `highestListedSid`. */
   restart(sid: number, voters: readonly number[], highestListedSid = BOARDS): void {
     this.crash(sid);
-    this.node(sid).voters = voters;
-    this.node(sid).highestListedSid = highestListedSid;
-    this.start(sid);
+    const config = zabConfig({ sid, voters, participants: highestListedSid });
+    this.start(sid, { ...config, isStandalone: sid === this.legacy });
   }
 
-  write(): void {
+  restartAll(): void {
+    for (const sid of this.nodes.keys()) this.restart(sid, this.list);
+  }
+
+  /** Proposes a write, and leaves it at a random step. */
+  propose(): void {
     this.writes += 1;
-    this.propose(`w${this.writes}`);
+    for (const sid of this.leaders) this.write(sid, `w${this.writes}@${sid}`);
+    for (let events = this.prng.below(20); events > 0; events -= 1) this.next();
   }
 
   /** Runs until a write is committed and every board in `expectedSids` has it. */
-  runUntilCommitted(
-    expectedSids: readonly number[] = [...this.nodes.keys()],
-    limitMs = 60_000,
-  ): void {
-    const before = this.agreed.length;
+  runUntilCommitted(expectedSids: readonly number[] = [...this.nodes.keys()]): void {
+    const lastLength = (): number =>
+      Math.max(...[...this.nodes.values()].map(({ tree }) => tree.length));
+    const before = this.acknowledged.length;
     const isCommitted = (): boolean => {
-      if (this.agreed.length === before) this.write();
-      const last = this.agreed.length;
-      return last > before && expectedSids.every((sid) => this.node(sid).tree.length === last);
+      if (this.acknowledged.length === before) this.propose();
+      if (this.acknowledged.length === before) return false;
+      return expectedSids.every((sid) => this.node(sid).tree.length === lastLength());
     };
-    const end = this.nowMs + limitMs;
-    while (!isCommitted()) {
-      if (this.nowMs >= end) this.fail(`no write within ${limitMs} ms`);
-      this.runFor(50);
-    }
+    const hasCommitted = this.waitUntil(isCommitted);
+    for (const violation of this.violations) this.fail(violation);
+    if (!hasCommitted) this.fail('no write was committed');
   }
 
   /** Changes to this list with a rolling restart, as an operator or a playbook would. */
@@ -80,7 +92,7 @@ class Ensemble extends ZabCluster {
     const before = this.list;
     this.replaceLeader(voters, onlineSids);
     const isNew = (sid: number): boolean => voters.includes(sid) && !before.includes(sid);
-    const leader = this.leaderNode()?.sid;
+    const leader = this.leaders[0];
     const rank = (sid: number): number => (isNew(sid) ? 0 : sid === leader ? 2 : 1);
     this.lists.push(voters);
     for (const sid of onlineSids.sort((a, b) => rank(a) - rank(b))) {
@@ -93,12 +105,20 @@ class Ensemble extends ZabCluster {
    * Replaces a leader that is about to become an observer: an earlier version could not find it.
    */
   private replaceLeader(voters: readonly number[], onlineSids: readonly number[]): void {
-    const leader = this.leaderNode()?.sid;
+    const leader = this.leaders[0];
     if (leader === undefined || voters.includes(leader)) return;
     this.crash(leader);
     this.runUntilCommitted(without(onlineSids, leader));
-    this.start(leader);
+    this.restart(leader, this.list);
     this.runUntilCommitted(onlineSids);
+  }
+
+  private fail(reason: string): never {
+    const states = [...this.nodes.values()].map(({ sid, role, remembered }) => {
+      return `${sid} is ${role} and remembers ${remembered?.join(' and ')}`;
+    });
+    const summary = `seed ${this.seed}: ${reason}; lists: ${this.lists.join(' | ')}`;
+    assert.fail([summary, ...states, ...this.trace.slice(-80)].join('\n'));
   }
 }
 
@@ -118,7 +138,7 @@ function injectFaults(ensemble: Ensemble): void {
   const { prng, lists } = ensemble;
   const sids = [...ensemble.nodes.keys()];
   for (let step = 0; step < 25; step += 1) {
-    ensemble.write();
+    ensemble.propose();
     const sid = prng.pick(sids);
     const faultKind = prng.below(4);
     if (faultKind === 0) ensemble.crash(sid);
@@ -127,9 +147,9 @@ function injectFaults(ensemble: Ensemble): void {
       const list = sid === ensemble.legacy ? ensemble.list : prng.pick(lists);
       const last = Math.max(sid, ...list);
       ensemble.restart(sid, list, prng.oneIn(2) ? last : BOARDS);
-    } else if (faultKind === 2) ensemble.partition(sid, prng.pick(without(sids, sid)));
+    } else if (faultKind === 2) ensemble.cutPairs([[sid, prng.pick(sids)]]);
     else ensemble.heal();
-    ensemble.runFor(prng.below(1500));
+    ensemble.wait(prng.below(1500));
   }
 }
 
@@ -150,7 +170,7 @@ function runScenario(ensemble: Ensemble): void {
   }
   injectFaults(ensemble);
   ensemble.heal();
-  for (const sid of ensemble.nodes.keys()) ensemble.restart(sid, ensemble.list);
+  ensemble.restartAll();
   ensemble.runUntilCommitted();
 }
 
@@ -171,7 +191,7 @@ describe('voter lists', () => {
     ensemble.crash(3);
     for (const sid of [1, 2, 4]) ensemble.restart(sid, [1, 3, 4]);
     ensemble.runUntilCommitted([1, 4]);
-    ensemble.start(3);
+    ensemble.restart(3, [1, 2, 3, 4]);
     ensemble.runUntilCommitted([1, 3, 4]);
   });
 
@@ -181,10 +201,10 @@ describe('voter lists', () => {
     ensemble.change([1, 2, 3, 4, 5]);
     for (const sid of [1, 2]) ensemble.restart(sid, [1, 2, 3], 3);
     ensemble.runUntilCommitted([3, 4, 5]);
-    ensemble.runFor(1000);
-    const before = ensemble.agreed.length;
-    ensemble.runFor(20_000);
-    assert.equal(ensemble.agreed.length, before);
+    ensemble.wait(1000);
+    const before = ensemble.acknowledged.length;
+    ensemble.wait(20_000);
+    assert.equal(ensemble.acknowledged.length, before);
     for (const sid of [1, 2]) assert.notEqual(ensemble.node(sid).role, 'leading');
     const warnings = ensemble.log.filter((line) => line.includes('waiting for a majority of both'));
     assert.match(warnings.join('\n'), /voters 1, 2, 3, 4, 5, but its zoo\.cfg lists 1, 2, 3/);
@@ -212,8 +232,7 @@ describe('voter lists', () => {
       const ensemble = new Ensemble(2, from);
       for (const sid of ensemble.nodes.keys()) ensemble.crash(sid);
       ensemble.lists.push(to);
-      ensemble.configureAll(to);
-      ensemble.startAll();
+      ensemble.restartAll();
       ensemble.runUntilCommitted();
       // From now on the old list does not matter.
       const removedSids = [1, 2, 3, 4, 5].filter((sid) => !to.some((voter) => voter === sid));
@@ -226,7 +245,7 @@ describe('voter lists', () => {
   test('a list that never served is not remembered', () => {
     const ensemble = new Ensemble(3, [1, 2, 3]);
     ensemble.restart(3, [3, 4, 5]);
-    ensemble.runFor(10_000);
+    ensemble.wait(10_000);
     ensemble.restart(3, [1, 2, 3]);
     ensemble.runUntilCommitted();
   });
@@ -238,11 +257,11 @@ describe('a new voter with the highest sid does not block an election', () => {
       const ensemble = new Ensemble(seed, [1, 2]);
       ensemble.restart(3, [1, 2, 3]);
       ensemble.runUntilCommitted();
-      ensemble.runFor(1000);
+      ensemble.wait(1000);
       // Server 1 receives the new voter's vote first.
-      ensemble.partition(1, 2);
+      ensemble.cutPairs([[1, 2]]);
       ensemble.restart(1, [1, 2, 3]);
-      ensemble.runFor(ensemble.prng.below(20_000));
+      ensemble.wait(ensemble.prng.below(20_000));
       ensemble.heal();
       ensemble.runUntilCommitted([1, 2, 3]);
     }
@@ -251,13 +270,12 @@ describe('a new voter with the highest sid does not block an election', () => {
   test('when three voters become four and the leader fails halfway', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
       const ensemble = new Ensemble(seed, [1, 2, 3]);
-      const leader = ensemble.leaderNode()?.sid ?? 0;
+      const leader = ensemble.leaders[0] ?? 0;
       for (const sid of [4, ensemble.prng.pick(without([1, 2, 3], leader))]) {
         ensemble.restart(sid, [1, 2, 3, 4]);
         ensemble.runUntilCommitted();
       }
-      ensemble.write();
-      ensemble.runFor(ensemble.prng.pick([1, 3, 10, 1000]));
+      ensemble.propose();
       ensemble.crash(leader);
       ensemble.runUntilCommitted(without([1, 2, 3, 4], leader));
     }

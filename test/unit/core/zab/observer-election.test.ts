@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { Election } from '../../../../node/core/zab/election/election.ts';
 import { NO_VOTE, PeerState } from '../../../../node/core/zab/election/vote.ts';
 import { MajorityVerifier } from '../../../../node/core/zab/quorum-verifier.ts';
+import { LearnerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 const VOTERS = [1, 2, 3];
 const OBSERVERS = [4, 5, 6, 7, 8, 9, 10, 11, 12, 13];
@@ -49,3 +50,22 @@ test('a relaxed observer asks its last leader, and all voters if no announcement
   assert.deepEqual(first, [2]);
   assert.deepEqual(resend().slice(0, 3), VOTERS);
 });
+
+for (const [voters, leaderSid] of [
+  [VOTERS, 3],
+  [[2, 3, 5], -1],
+] as const) {
+  test(`an observer leaves its leader when another announces itself with voters ${voters}`, () => {
+    const driver = new LearnerDriver({ sid: 4, observers: 1, config: { newEnsembleId: 'new' } });
+    const ensemble = { id: 'ours', isSettled: true, epoch: 1 };
+    driver.startServing(1);
+    driver.receive({ type: 'ensemble', ensemble });
+    const config = voters.map((sid) => `server.${sid}=`).join('\n');
+    const vote = { state: PeerState.leading, leader: 3, isEstablished: true, ensemble, config };
+    driver.receiveVote(3, { ...vote, peerEpoch: 1 });
+    assert.equal(driver.peer.leaderSid, 2);
+    driver.receiveVote(3, { ...vote, peerEpoch: 2 });
+    // With other voters than its own, it asks a quorum first.
+    assert.equal(driver.peer.leaderSid, leaderSid);
+  });
+}

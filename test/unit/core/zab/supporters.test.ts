@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
-import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
+import { LearnerDriver, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 describe('a leader that is not established', () => {
   it('gives up when the remaining voters are not a quorum (ZOOKEEPER-3109)', () => {
@@ -69,6 +69,18 @@ it('an established leader ignores LOOKING peers and relies on its heartbeat time
   driver.receiveVote(2, { leader: 3, electionEpoch: 2 });
   driver.receiveVote(3, { leader: 3, electionEpoch: 2 });
   assert.equal(driver.peer.state, PeerState.leading);
+});
+
+it('a learner stops dialing a suspended leader when a supporter has left it too', () => {
+  const driver = new LearnerDriver();
+  for (let failures = 0; failures < 2; failures += 1) {
+    driver.follow();
+    for (let ms = 0; ms < 10_000 && driver.peer.leaderSid === 2; ms += 100) driver.advance(100);
+    assert.equal(driver.peer.state, PeerState.looking);
+  }
+  driver.follow();
+  driver.receiveVote(3, { leader: 3, electionEpoch: 9 });
+  assert.equal(driver.peer.state, PeerState.looking);
 });
 
 function electLeader(): PeerDriver {

@@ -1,5 +1,5 @@
 /**
- * One board of a simulated ensemble: its running peer, and the journal and snapshots that survive a
+ * One board of a `ZabLab`: its running peer, and the journal and snapshots that survive a
  * power loss. Recovery replays the journal as the real log does.
  */
 import assert from 'node:assert/strict';
@@ -17,7 +17,7 @@ export interface Batch {
   readonly token: number;
 }
 
-export class ClusterNode {
+export class LabNode {
   readonly sid: number;
   peer: ZabPeer | null = null;
   incarnation = 0;
@@ -28,20 +28,12 @@ export class ClusterNode {
   confirmedOnDisk: Zxid = 0;
   readonly snapshots = new Map<Zxid, HistoryEntry[]>();
   inFlight: Batch[] = [];
-  isFlushing = false;
   /** The tree: everything applied, in order. */
   tree: HistoryEntry[] = [];
-  /** The voter lists on disk. */
-  remembered: readonly VoterList[] = [];
-  /** If false, the node runs a version without ensemble ids and never touches `ensemble`. */
-  usesIds = false;
+  /** The voter lists on disk; null stands for the list of its configuration. */
+  remembered: readonly VoterList[] | null = null;
+  /** The id on disk. A peer without `newEnsembleId` does not read it. */
   ensemble: EnsembleId | null = null;
-  /** The id that is being written. */
-  pendingEnsemble: EnsembleId | null = null;
-  /** The voters in its configuration; null to use the cluster's options. */
-  voters: readonly number[] | null = null;
-  /** The highest sid that its configuration lists; null if it lists all servers. */
-  highestListedSid: number | null = null;
   staged: { token: number; tree: HistoryEntry[] } | null = null;
   halted: string | null = null;
 
@@ -66,9 +58,7 @@ export class ClusterNode {
     this.peer = null;
     this.incarnation += 1;
     this.inFlight = [];
-    this.isFlushing = false;
     this.staged = null;
-    this.pendingEnsemble = null;
   }
 
   /** Recovers the state from disk. The tree gets the transactions known to be committed. */
