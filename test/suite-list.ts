@@ -145,8 +145,8 @@ export const SUITES = {
     steps: ['integration/library/released/main'],
   },
   lab: {
-    about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
-    steps: ['integration/lab/random-faults/main'],
+    about: 'a lab scenario with random faults on virtual boards; root [--minutes N --seed S]',
+    steps: ['integration/lab/virtual/main'],
     releaseArgs: '--seed 1',
   },
   'lab-self-care': {

@@ -1,16 +1,21 @@
 /** Lab tests that need root or the supervisor firmware. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
+import { openLocal } from '../../../node/lab/boards/local/open-local.ts';
 import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { localBoardsContract } from '../../contract/local-boards-contract.ts';
-import { Program, run } from '../../helpers/system/processes.ts';
+import { awaitLeader, WAIT_MS, withClient } from '../../helpers/lab/lab-boards.ts';
+import { Program, run, until } from '../../helpers/system/processes.ts';
+import { tryCommand } from '../../helpers/system/system-commands.ts';
 import { namespacesSkipReason as supervisorMissing } from '../boards/supervised/namespaces.ts';
 import { defineKillTests, localSubject } from './killed/killed-runs.ts';
-import { generateEachFaultPlan, LAB_FAULT_KINDS } from './random-faults/lab-plan.ts';
-import { runPlan } from './random-faults/lab-run.ts';
+import { runChecked } from './virtual/checked-run.ts';
 
 const RELAY_SUITE = path.join(import.meta.dirname, '../boards/supervised/lab.js');
 const { PICKET_REQUIRE_INTEROP } = process.env;
@@ -19,18 +24,58 @@ function skipReason(missing: string | undefined): string | false {
   return PICKET_REQUIRE_INTEROP !== '1' && (missing ?? false);
 }
 
+/** Leaves no free block. Returns the file that takes the space. */
+function fillCard(dataDir: string): string {
+  const filler = path.join(dataDir, '../filler');
+  const { bavail, bsize } = fs.statfsSync(dataDir);
+  tryCommand('fallocate', '-l', `${Math.max(1, bavail - 64) * bsize}`, filler);
+  assert.throws(() => {
+    for (;;) fs.appendFileSync(filler, Buffer.alloc(bsize));
+  }, /ENOSPC/);
+  return filler;
+}
+
 // These tests mostly wait, but too many servers that start at once starve each other.
 describe('boards that need root', {
   concurrency: os.availableParallelism(),
   skip: skipReason(virtualUnavailableReason()),
 }, () => {
   it('real servers keep their guarantees under each fault', { timeout: 300_000 }, async () => {
-    const output = await runPlan(generateEachFaultPlan(1));
-    // Every fault was injected, and the servers exited with the expected codes.
-    for (const kind of LAB_FAULT_KINDS) assert.match(output, new RegExp(`\\b${kind} 1\\b`), output);
-    const exits = output.slice(output.indexOf('; exits'));
-    for (const exit of ['SIGKILL', '0', '21', '26']) {
-      assert.match(exits, new RegExp(`[: ]${exit}\\b`), output);
+    const { exits } = await runChecked('each-fault', 1);
+    for (const exit of ['SIGKILL', ExitCode.ok, ExitCode.failStop, ExitCode.journalIo])
+      assert.ok(exits.includes(exit), `${exit} is not among ${exits}`);
+  });
+
+  // The lab has no step for this fault.
+  it('a leader whose ext4 card is full exits, and loses no write', async (t) => {
+    const exits: (number | string)[] = [];
+    const boards = await openLocal({
+      kind: 'virtual',
+      layout: { boards: [{}, {}, {}], config: { 'picket.journal.segmentBytes': '65536' } },
+      onEvent: (event) => event.type === 'ended' && exits.push(event.how),
+    });
+    t.after(() => boards.close());
+    await boards.start();
+    const leader = boards.board(await awaitLeader(boards));
+    const acknowledged: string[] = [];
+    let filler = '';
+    await withClient(leader, async (client) => {
+      acknowledged.push(await client.create('/before', ''));
+      filler = fillCard(leader.dataDir);
+      await assert.rejects(async () => {
+        for (let i = 0; i < 1000; i += 1)
+          acknowledged.push(await client.create(`/n${i}`, randomBytes(10_000)));
+      });
+    });
+    const exit = await until('the leader to exit', WAIT_MS, () => exits[0]);
+    assert.ok(exit === ExitCode.journalIo || exit === ExitCode.snapshotIo, `exit ${exit}`);
+    fs.rmSync(filler);
+    await boards.start();
+    await awaitLeader(boards);
+    for (const board of boards.all) {
+      await withClient(board, async (client) => {
+        for (const name of acknowledged) assert.ok(await client.exists(name), name);
+      });
     }
   });
 

@@ -14,21 +14,15 @@ import {
   RecordingClient,
   type RecordingClientOptions,
 } from '../../../node/lab/clients/recording-client.ts';
-import type { Network } from '../../../node/net/network.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 import { SimMachine } from './sim-machine.ts';
+import type { SimNetwork } from './sim-network.ts';
 
 const CLIENT_PORT = 2181;
 
-/** The part of the network that a client needs. */
-export interface ClientNetwork {
-  add(host: SimMachine): void;
-  of(host: SimMachine): Pick<Network, 'connect'>;
-}
-
 export interface SimClientOptions extends Omit<RecordingClientOptions, 'environment' | 'onIdle'> {
   readonly time: Timeline;
-  readonly network: ClientNetwork;
+  readonly network: SimNetwork;
   /** The client may send another request. */
   readonly onIdle: (client: SimClient) => void;
 }
