@@ -49,7 +49,7 @@ async function build() {
   if (!isProgramOnly) {
     const codes = await Promise.all([
       tsc('tsconfig.json', '--outDir', next),
-      tsc('node/admin/web-ui/browser'),
+      tsc('node/server/admin/web-ui/browser'),
     ]);
     if (codes.some((code) => code !== 0)) return 1;
   }

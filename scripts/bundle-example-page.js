@@ -19,8 +19,8 @@ export function bundleExamplePage(out) {
     entryOf('mqtt.js', '.js', fs.readFileSync(`${out}/exports/mqtt.js`)),
   ];
   const contents = `export const EXAMPLE_FILES = ${JSON.stringify(files)};\n`;
-  fs.mkdirSync(`${out}/cli/up`, { recursive: true });
-  fs.writeFileSync(`${out}/cli/up/example-files.js`, contents);
+  fs.mkdirSync(`${out}/tools/cli/up`, { recursive: true });
+  fs.writeFileSync(`${out}/tools/cli/up/example-files.js`, contents);
   const plugin = {
     name: 'example-files',
     setup({ onResolve, onLoad }) {

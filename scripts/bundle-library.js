@@ -12,15 +12,15 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
 
-const LIBRARY = 'node/library/index.ts';
-const ERRORS = 'node/library/errors.ts';
-const TESTING = 'node/testing/testing.ts';
-const SUBSCRIBER = 'node/mqtt/subscriber/mqtt.ts';
+const LIBRARY = 'node/client/library/index.ts';
+const ERRORS = 'node/client/library/errors.ts';
+const TESTING = 'node/client/testing/testing.ts';
+const SUBSCRIBER = 'node/server/mqtt/subscriber/mqtt.ts';
 /** The public modules. Their declarations import only each other. */
 const DECLARED = [
-  ...[LIBRARY, 'node/library/api.ts', 'node/library/codecs.ts', ERRORS],
-  ...[TESTING, 'node/testing/testing-api.ts'],
-  ...[SUBSCRIBER, 'node/mqtt/subscriber/mqtt-api.ts'],
+  ...[LIBRARY, 'node/client/library/api.ts', 'node/client/library/codecs.ts', ERRORS],
+  ...[TESTING, 'node/client/testing/testing-api.ts'],
+  ...[SUBSCRIBER, 'node/server/mqtt/subscriber/mqtt-api.ts'],
 ];
 
 /** A second copy of the error class would break `instanceof` and `isError`. */
@@ -49,7 +49,7 @@ export async function bundleLibrary(out) {
     build({ ...options, entryPoints: [LIBRARY] }),
     build({
       ...options,
-      entryPoints: [TESTING, 'node/testing/server-main.ts'],
+      entryPoints: [TESTING, 'node/client/testing/server-main.ts'],
       plugins: [sharedLibrary],
     }),
     build({ ...commonJs, entryPoints: [LIBRARY] }),

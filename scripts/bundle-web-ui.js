@@ -7,7 +7,7 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 
-const SOURCE = 'node/admin/web-ui/browser';
+const SOURCE = 'node/server/admin/web-ui/browser';
 const TYPES = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
@@ -53,8 +53,8 @@ export async function bundleWebUi(out) {
   });
   const all = JSON.stringify([entryOf('', '.html', html), ...files]);
   const contents = `export const BROWSER_FILES = ${all};\n`;
-  fs.mkdirSync(`${out}/admin/web-ui`, { recursive: true });
-  fs.writeFileSync(`${out}/admin/web-ui/browser-files.js`, contents);
+  fs.mkdirSync(`${out}/server/admin/web-ui`, { recursive: true });
+  fs.writeFileSync(`${out}/server/admin/web-ui/browser-files.js`, contents);
   const plugin = {
     name: 'browser-files',
     setup({ onResolve, onLoad }) {

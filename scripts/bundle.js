@@ -14,8 +14,8 @@ import { bundleShellScripts } from './bundle-shell-scripts.js';
 import { bundleWebUi } from './bundle-web-ui.js';
 import { wrapChunk } from './wrap-chunk.js';
 
-const SERVER = 'node/cli/daemon/server-command.ts';
-const BASE_LAYERS = ['node/config/load-config.ts', 'node/runtime/logger.ts'];
+const SERVER = 'node/tools/cli/daemon/server-command.ts';
+const BASE_LAYERS = ['node/common/config/load-config.ts', 'node/server/runtime/logger.ts'];
 /**
  * Each daemon's entry point, and its layers: the modules at which its code is split into chunks.
  */
@@ -25,44 +25,44 @@ const DAEMONS = new Map([
     [
       ...BASE_LAYERS,
       'node/core/zab/peer.ts',
-      'node/replica/store.ts',
-      'node/sessions/client-service.ts',
-      'node/runtime/peer-runtime.ts',
+      'node/storage/replica/store.ts',
+      'node/server/sessions/client-service.ts',
+      'node/server/runtime/peer-runtime.ts',
     ],
   ],
-  ['node/cli/daemon/host-command.ts', [...BASE_LAYERS, 'firmware-host/host/host.ts']],
+  ['node/tools/cli/daemon/host-command.ts', [...BASE_LAYERS, 'firmware-host/host/host.ts']],
 ]);
 const COMMANDS = fs
-  .readdirSync('node/cli', { recursive: true })
+  .readdirSync('node/tools/cli', { recursive: true })
   .filter((file) => file.endsWith('-command.ts'))
-  .map((file) => path.posix.join('node/cli', ...file.split(path.sep)));
+  .map((file) => path.posix.join('node/tools/cli', ...file.split(path.sep)));
 
 /**
  * Scripts run these often. Sharing code with all commands would split each into over 50 files.
  * Commands that import each other on demand stay together, so that they share classes and state.
  */
 const SHORT_COMMANDS = [
-  ['node/cli/script/znode-command.ts'],
-  ['node/cli/script/lock-command.ts'],
-  ['node/cli/status/status-command.ts', 'node/cli/status/history-command.ts'],
+  ['node/tools/cli/script/znode-command.ts'],
+  ['node/tools/cli/script/lock-command.ts'],
+  ['node/tools/cli/status/status-command.ts', 'node/tools/cli/status/history-command.ts'],
 ];
 
 /** Groups share no chunks with each other, so they load only what they use. */
 const GROUPS = [
-  ...['node/cli/main.ts', ...DAEMONS.keys()].map((file) => [file]),
+  ...['node/tools/cli/main.ts', ...DAEMONS.keys()].map((file) => [file]),
   ...SHORT_COMMANDS,
   COMMANDS.filter((file) => !DAEMONS.has(file) && !SHORT_COMMANDS.flat().includes(file)),
 ];
 
-const LAB_PROGRAMS = 'node/lab/boards/programs';
+const LAB_PROGRAMS = 'node/tools/lab/boards/programs';
 /** These run as separate processes or threads, or are preloaded into the lab's servers. */
 const PROGRAMS = [
   ...fs.readdirSync(LAB_PROGRAMS).map((file) => ({
     in: `${LAB_PROGRAMS}/${file}`,
     out: `lab/boards/programs/${path.basename(file, '.ts')}`,
   })),
-  { in: 'node/log/lock/heartbeat-worker.ts', out: 'log/lock/heartbeat-worker' },
-  { in: 'node/replica/scrub/dry-run-worker.ts', out: 'replica/scrub/dry-run-worker' },
+  { in: 'node/storage/log/lock/heartbeat-worker.ts', out: 'log/lock/heartbeat-worker' },
+  { in: 'node/storage/replica/scrub/dry-run-worker.ts', out: 'replica/scrub/dry-run-worker' },
 ];
 
 /** Command bundles are written next to main.js, which imports them on demand. */
@@ -82,11 +82,11 @@ const otherCommands = {
  * loading each as a chunk of its own would delay the first request to the web UI.
  */
 const SMALL_SHARED_MODULES = [
-  'node/client/client-error.ts',
-  'node/client/create-request.ts',
-  'node/client/host-rotation.ts',
-  'node/http/client-errors.ts',
-  'node/http/http-error.ts',
+  'node/client/session/client-error.ts',
+  'node/client/session/create-request.ts',
+  'node/client/session/host-rotation.ts',
+  'node/server/http/client-errors.ts',
+  'node/server/http/http-error.ts',
 ];
 
 /**

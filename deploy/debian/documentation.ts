@@ -1,8 +1,8 @@
 /** The package's documentation: manual, man page, bash completion and licenses. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { createProgram } from '../../node/cli/command-line.ts';
-import { generateBashCompletion } from '../../node/cli/completion/bash-completion.ts';
+import { createProgram } from '../../node/tools/cli/command-line.ts';
+import { generateBashCompletion } from '../../node/tools/cli/completion/bash-completion.ts';
 import { NODE_VERSION } from './architectures.ts';
 import { checkoutPath, readCheckoutFile } from './checkout.ts';
 import { generateManPage } from './man-page.ts';

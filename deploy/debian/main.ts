@@ -2,8 +2,8 @@
 import path from 'node:path';
 import process from 'node:process';
 import { Command, Option } from 'commander';
-import { displayPath } from '../../node/management/command/invocation.ts';
-import { packageVersion } from '../../node/management/package-files.ts';
+import { displayPath } from '../../node/tools/management/command/invocation.ts';
+import { packageVersion } from '../../node/tools/management/package-files.ts';
 import { ARCH_NAMES, type ArchName } from './architectures.ts';
 import { checkoutPath } from './checkout.ts';
 import { makePackage } from './make-package.ts';

@@ -1,7 +1,10 @@
 /** Generates picket(1) from the command definitions and the table of exit codes. */
 import type { Command } from 'commander';
-import { flattenCommands, type NamedCommand } from '../../node/cli/completion/command-tree.ts';
-import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
+import { exitCodeTable } from '../../node/server/runtime/exit-codes.ts';
+import {
+  flattenCommands,
+  type NamedCommand,
+} from '../../node/tools/cli/completion/command-tree.ts';
 import type { PackageTarget } from './package-target.ts';
 
 const SERVICES = {

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { Command } from 'commander';
-import { displayPath } from '../../node/management/command/invocation.ts';
+import { displayPath } from '../../node/tools/management/command/invocation.ts';
 import { checkoutPath } from '../debian/checkout.ts';
 import { createScratchDirectory } from '../debian/make-package.ts';
 import { PackagingError } from '../debian/tools.ts';

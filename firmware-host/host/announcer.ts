@@ -5,14 +5,14 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { PeerConfig, ServerSpec } from '../../node/config/peer-config.ts';
+import type { PeerConfig, ServerSpec } from '../../node/common/config/peer-config.ts';
 import { type ClusterKey, keyVariants } from '../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { parseConfiguration } from '../../node/core/zab/membership/parse-membership.ts';
-import { noteLinkChange } from '../../node/net/lookup-schedule.ts';
-import type { DatagramPort, Network } from '../../node/net/network.ts';
-import { encodeGasp } from '../../node/net/peer/gasp-port.ts';
+import { noteLinkChange } from '../../node/server/net/lookup-schedule.ts';
+import type { DatagramPort, Network } from '../../node/server/net/network.ts';
+import { encodeGasp } from '../../node/server/net/peer/gasp-port.ts';
 import {
   type Incarnation,
   type IncarnationReport,

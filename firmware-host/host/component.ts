@@ -1,5 +1,5 @@
 /** The interface of host agent components, and the context that they receive. */
-import type { PeerConfig } from '../../node/config/peer-config.ts';
+import type { PeerConfig } from '../../node/common/config/peer-config.ts';
 import type { ClusterKey } from '../../node/core/boards/key-forms.ts';
 import type { Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
@@ -7,7 +7,7 @@ import type {
   BoardInfoMessage,
   ReadingsMessage,
   ServerStateMessage,
-} from '../../node/net/local/host-messages.ts';
+} from '../../node/server/net/local/host-messages.ts';
 
 /** The local server, whether the host agent or something else started it. */
 export interface LocalServer {

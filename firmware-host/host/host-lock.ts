@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import { errorCode } from '../../node/core/system-error.ts';
-import { explainDirectoryError } from '../../node/log/errors.ts';
-import { OsDisk } from '../../node/log/os-disk.ts';
+import { explainDirectoryError } from '../../node/storage/log/errors.ts';
+import { OsDisk } from '../../node/storage/log/os-disk.ts';
 
 export class HostLockedError extends Error {
   override readonly name = 'HostLockedError';

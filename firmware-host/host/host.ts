@@ -7,16 +7,16 @@
  * the host agent must never take the server down.
  */
 
-import { isReconfigurable } from '../../node/config/config-text.ts';
-import { watchConfigFile } from '../../node/config/file-watch.ts';
-import type { PeerConfig } from '../../node/config/peer-config.ts';
+import { isReconfigurable } from '../../node/common/config/config-text.ts';
+import { watchConfigFile } from '../../node/common/config/file-watch.ts';
+import type { PeerConfig } from '../../node/common/config/peer-config.ts';
 import type { ClusterKey } from '../../node/core/boards/key-forms.ts';
 import type { Cancel, Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { lockOwner } from '../../node/log/lock/lock-file.ts';
-import type { Network } from '../../node/net/network.ts';
-import { systemNetwork } from '../../node/net/system-network.ts';
+import type { Network } from '../../node/server/net/network.ts';
+import { systemNetwork } from '../../node/server/net/system-network.ts';
+import { lockOwner } from '../../node/storage/log/lock/lock-file.ts';
 import { Announcer } from './announcer.ts';
 import type { HostComponent, HostContext } from './component.ts';
 import { acquireHostLock } from './host-lock.ts';

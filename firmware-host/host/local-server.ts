@@ -10,7 +10,7 @@ import type {
   ReadingsMessage,
   ServerMessage,
   ServerStateMessage,
-} from '../../node/net/local/host-messages.ts';
+} from '../../node/server/net/local/host-messages.ts';
 import type { Announcer } from './announcer.ts';
 import type { LocalServer } from './component.ts';
 import { HANG_POLL_MS, HangDetector } from './hang-detector.ts';

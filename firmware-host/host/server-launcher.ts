@@ -6,11 +6,11 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
+import { statOf } from '../../node/common/formats/optional-files.ts';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import { statOf } from '../../node/formats/optional-files.ts';
-import { KERNEL_LOCK_NAME } from '../../node/log/layout.ts';
-import { lockOwner } from '../../node/log/lock/lock-file.ts';
+import { KERNEL_LOCK_NAME } from '../../node/storage/log/layout.ts';
+import { lockOwner } from '../../node/storage/log/lock/lock-file.ts';
 import { WatchedProcess } from './watched-process.ts';
 
 export interface ServerLauncherOptions {

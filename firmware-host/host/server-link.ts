@@ -6,15 +6,15 @@ import net from 'node:net';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { errorCode } from '../../node/core/system-error.ts';
-import { SERVER_SOCKET } from '../../node/log/layout.ts';
 import {
   type BoardInfoMessage,
   decodeServerMessage,
   encodeHostMessage,
   type ReadingsMessage,
   type ServerMessage,
-} from '../../node/net/local/host-messages.ts';
-import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
+} from '../../node/server/net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../../node/server/net/local/local-link.ts';
+import { SERVER_SOCKET } from '../../node/storage/log/layout.ts';
 
 export interface ServerLinkOptions {
   /** The server's dataDir, which need not exist yet. */

@@ -5,9 +5,9 @@
  * must not be used, because the relay would cut the wrong board's power.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { PowerSwitchConfig } from '../../node/config/keys/power-line.ts';
-import { withMembers } from '../../node/config/members-in-force.ts';
-import type { PeerConfig } from '../../node/config/peer-config.ts';
+import type { PowerSwitchConfig } from '../../node/common/config/keys/power-line.ts';
+import { withMembers } from '../../node/common/config/members-in-force.ts';
+import type { PeerConfig } from '../../node/common/config/peer-config.ts';
 import { findServer } from '../../node/core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../node/core/zab/membership/parse-membership.ts';
 

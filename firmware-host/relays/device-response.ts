@@ -1,6 +1,7 @@
 /** Makes untrusted text from devices safe for error messages. */
+
+import { textOf } from '../../node/common/formats/json.ts';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { textOf } from '../../node/formats/json.ts';
 
 const LENGTH_MAX = 120;
 

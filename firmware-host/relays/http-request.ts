@@ -1,7 +1,7 @@
 /** Sends one HTTP request to a device, on a new connection. */
 import process from 'node:process';
+import { withResolver } from '../../node/common/names/resolver.ts';
 import { errorCode } from '../../node/core/system-error.ts';
-import { withResolver } from '../../node/names/resolver.ts';
 import { describeError } from './device-response.ts';
 import { followRedirect } from './https-redirect.ts';
 import type { NetworkDevice } from './network-device.ts';

@@ -59,7 +59,7 @@ async function connectToBroker({
   password,
   tls,
 }: NetworkDevice): Promise<MqttClient> {
-  const { BrokerDialer } = await import('../../node/tls/broker-dialer.ts');
+  const { BrokerDialer } = await import('../../node/common/tls/broker-dialer.ts');
   const connect = await new BrokerDialer(url, tls).prepare().catch((error: unknown) => {
     throw new RelayError(`cannot use the broker ${url}: ${errorMessage(error)}`);
   });

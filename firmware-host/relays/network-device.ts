@@ -1,7 +1,7 @@
 /** The address and credentials of a network relay, with the password already read from its file. */
-import type { NetworkAccess } from '../../node/config/keys/power-line.ts';
-import type { TlsConfig } from '../../node/config/keys/tls-keys.ts';
-import { readSecret } from '../../node/config/secret-file.ts';
+import type { NetworkAccess } from '../../node/common/config/keys/power-line.ts';
+import type { TlsConfig } from '../../node/common/config/keys/tls-keys.ts';
+import { readSecret } from '../../node/common/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import { describeError } from './device-response.ts';
 import { DigestAuth } from './digest-auth.ts';

@@ -1,5 +1,5 @@
 /** Creates the relay driver for a `picket.power.N` line. */
-import type { Contact, PowerSwitchConfig } from '../../node/config/keys/power-line.ts';
+import type { Contact, PowerSwitchConfig } from '../../node/common/config/keys/power-line.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { SupervisorLink } from '../serial/supervisor-link.ts';
 import { createDevantechOutput } from './devantech.ts';

@@ -2,7 +2,7 @@
  * A device switches an output on or off. Whether the board then has power depends on the contact
  * that it is wired to. Each driver implements RelayOutput, which `createRelay` adapts to a Relay.
  */
-import type { Contact } from '../../node/config/keys/power-line.ts';
+import type { Contact } from '../../node/common/config/keys/power-line.ts';
 import { type Relay, RelayError } from './relay.ts';
 
 export interface RelayOutput {

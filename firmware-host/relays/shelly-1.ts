@@ -2,7 +2,7 @@
  * Driver for generation 1 Shelly devices, over HTTP. The `timer` URL parameter makes the relay
  * switch back after that many seconds.
  */
-import { fieldOf } from '../../node/formats/json.ts';
+import { fieldOf } from '../../node/common/formats/json.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';
 import { requestOverHttp } from './http-request.ts';
 import type { NetworkDevice } from './network-device.ts';

@@ -1,6 +1,6 @@
 /** Driver for Shelly generation 2 and later: RPC over HTTP or MQTT. `toggle_after` sets a timer. */
 import { randomBytes } from 'node:crypto';
-import { fieldOf, tryParseJson } from '../../node/formats/json.ts';
+import { fieldOf, tryParseJson } from '../../node/common/formats/json.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';
 import { sanitize } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';

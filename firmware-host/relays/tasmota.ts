@@ -2,7 +2,7 @@
  * Driver for Tasmota plugs and relays, over MQTT or HTTP. `TimedPower` (Tasmota 13.4 and later)
  * switches immediately and reverts on a timer in the device.
  */
-import { fieldOf, tryParseJson } from '../../node/formats/json.ts';
+import { fieldOf, tryParseJson } from '../../node/common/formats/json.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';
 import { sanitize } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';

@@ -3,8 +3,8 @@
  * A message that violates the specification is rejected. `boot` identifies one run (incarnation) of
  * the supervisor, `now` is its clock, and `hello` is a heartbeat.
  */
-import { decodeCbor, encodeCbor } from '../../node/formats/cbor.ts';
-import { isInteger } from '../../node/formats/json.ts';
+import { decodeCbor, encodeCbor } from '../../node/common/formats/cbor.ts';
+import { isInteger } from '../../node/common/formats/json.ts';
 
 const VERSION = 1;
 const KINDS = { hello: 1, command: 2, status: 16, powerLoss: 17, refusal: 18 } as const;

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { Client } from '../../node/library/index.ts';
+import type { Client } from '../../node/client/library/index.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { ClientLink } from '../helpers/clients/client-link.ts';
 import { importLibrary } from '../helpers/clients/package-exports.ts';

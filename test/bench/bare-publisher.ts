@@ -5,9 +5,9 @@
 import { once } from 'node:events';
 import type net from 'node:net';
 import mqtt from 'mqtt';
-import { roundRobin } from '../../node/cli/bench/load-client.ts';
-import { BRIDGE_LIMITS } from '../../node/mqtt/limits.ts';
-import { encodePublish } from '../../node/mqtt/publish-packet.ts';
+import { BRIDGE_LIMITS } from '../../node/server/mqtt/limits.ts';
+import { encodePublish } from '../../node/server/mqtt/publish-packet.ts';
+import { roundRobin } from '../../node/tools/cli/bench/load-client.ts';
 
 export interface BareJob {
   readonly url: string;

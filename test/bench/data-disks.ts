@@ -8,9 +8,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { programFile } from '../../node/lab/boards/commands.ts';
-import { publishCardSpeed } from '../../node/lab/boards/speed/card-speed.ts';
-import { mountTimedImage } from '../../node/lab/boards/virtual/card.ts';
+import { programFile } from '../../node/tools/lab/boards/commands.ts';
+import { publishCardSpeed } from '../../node/tools/lab/boards/speed/card-speed.ts';
+import { mountTimedImage } from '../../node/tools/lab/boards/virtual/card.ts';
 import { removeDisks, runCommand, tryCommand } from '../helpers/system/system-commands.ts';
 
 /** ZooKeeper preallocates 64 MiB for each log file. */

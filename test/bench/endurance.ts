@@ -7,15 +7,15 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
-import type { LoadResult } from '../../node/cli/bench/load-driver.ts';
+import { parseConnectString } from '../../node/client/session/connect-string.ts';
+import { systemTimers } from '../../node/common/system/system-clock.ts';
+import { BenchTree } from '../../node/tools/cli/bench/bench-tree.ts';
+import type { LoadResult } from '../../node/tools/cli/bench/load-driver.ts';
 import {
   prepareWorkload,
   type Workload,
   type WorkloadSettings,
-} from '../../node/cli/bench/workloads.ts';
-import { parseConnectString } from '../../node/client/connect-string.ts';
-import { systemTimers } from '../../node/net/system-clock.ts';
+} from '../../node/tools/cli/bench/workloads.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { computeTrend, type MemorySample, RISE_MAX } from './memory-trend.ts';

@@ -5,9 +5,9 @@
  * dominate the measurement.
  */
 
-import type { LoadClient, LoadEvents } from '../../node/cli/bench/load-client.ts';
-import { LoadSocket } from '../../node/cli/bench/load-socket.ts';
-import type { HostPort } from '../../node/client/connect-string.ts';
+import type { HostPort } from '../../node/client/session/connect-string.ts';
+import type { LoadClient, LoadEvents } from '../../node/tools/cli/bench/load-client.ts';
+import { LoadSocket } from '../../node/tools/cli/bench/load-socket.ts';
 
 const FRAME_HEAD_BYTES = 9;
 /** Offset of the stream id in a frame header. */

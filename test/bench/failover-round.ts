@@ -2,8 +2,8 @@
  * One leader failure under load, with writers on the other servers. The result is the longest
  * interval without any acknowledged write, and the longest wait of a single writer.
  */
-import type { HostPort } from '../../node/client/connect-string.ts';
-import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import type { HostPort } from '../../node/client/session/connect-string.ts';
+import { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { until } from '../helpers/system/processes.ts';
 import { computeGap, type Gap } from './failover-gap.ts';

@@ -4,21 +4,21 @@
  * session on the next server.
  */
 import net from 'node:net';
-import type { HostPort } from '../../node/client/connect-string.ts';
-import { OpCode } from '../../node/core/request/op-code.ts';
-import type { Request } from '../../node/core/request/requests.ts';
-import { NO_SESSION } from '../../node/core/session-id.ts';
+import type { HostPort } from '../../node/client/session/connect-string.ts';
 import {
   type ConnectRequest,
   decodeConnectResponse,
   encodeConnectRequest,
   PASSWORD_BYTES,
-} from '../../node/jute/connect.ts';
-import { FrameParser } from '../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../node/jute/reader.ts';
-import { decodeReplyHeader } from '../../node/jute/reply-decoder.ts';
-import { encodeRequestFrame } from '../../node/jute/requests.ts';
-import { JuteWriter } from '../../node/jute/writer.ts';
+} from '../../node/common/jute/connect.ts';
+import { FrameParser } from '../../node/common/jute/frame-parser.ts';
+import { JuteReader } from '../../node/common/jute/reader.ts';
+import { decodeReplyHeader } from '../../node/common/jute/reply-decoder.ts';
+import { encodeRequestFrame } from '../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../node/common/jute/writer.ts';
+import { OpCode } from '../../node/core/request/op-code.ts';
+import type { Request } from '../../node/core/request/requests.ts';
+import { NO_SESSION } from '../../node/core/session-id.ts';
 
 const FRAME_BYTES_MAX = 1024 * 1024;
 const SESSION_TIMEOUT_MS = 30_000;

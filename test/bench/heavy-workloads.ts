@@ -2,7 +2,7 @@
  * Expensive workloads: large responses, mass session expiry, 100,000 watches. Each has a
  * preparation step that is not measured.
  */
-import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode, type CreateRequest, type Request } from '../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';

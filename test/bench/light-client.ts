@@ -3,12 +3,12 @@
  * is the bottleneck.
  */
 import net from 'node:net';
+import { encodeConnectRequest, PASSWORD_BYTES } from '../../node/common/jute/connect.ts';
+import { encodeRequestFrame } from '../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../node/common/jute/writer.ts';
+import { Xid } from '../../node/common/jute/xids.ts';
 import type { Request } from '../../node/core/request/requests.ts';
 import { NO_SESSION } from '../../node/core/session-id.ts';
-import { encodeConnectRequest, PASSWORD_BYTES } from '../../node/jute/connect.ts';
-import { encodeRequestFrame } from '../../node/jute/requests.ts';
-import { JuteWriter } from '../../node/jute/writer.ts';
-import { Xid } from '../../node/jute/xids.ts';
 
 /** Length, xid, zxid and error of a reply. */
 const HEAD_BYTES = 20;

@@ -1,9 +1,10 @@
 /** The load of `bench-mqtt`: one session at the leader that sets 1,000 znodes in turn. */
-import { LatencyHistogram } from '../../node/cli/bench/latency-histogram.ts';
-import { roundRobin } from '../../node/cli/bench/load-client.ts';
-import { LoadSession, requestFrame } from '../../node/cli/bench/load-session.ts';
-import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+
+import { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
+import { LatencyHistogram } from '../../node/tools/cli/bench/latency-histogram.ts';
+import { roundRobin } from '../../node/tools/cli/bench/load-client.ts';
+import { LoadSession, requestFrame } from '../../node/tools/cli/bench/load-session.ts';
 
 export const PATHS = Array.from({ length: 1000 }, (_, i) => `/bench/sensor-${i}`);
 export const DATA = Buffer.from('x'.repeat(100));

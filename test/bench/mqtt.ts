@@ -12,7 +12,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import mqtt from 'mqtt';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { BRIDGE_LIMITS } from '../../node/mqtt/limits.ts';
+import { BRIDGE_LIMITS } from '../../node/server/mqtt/limits.ts';
 import { startMosquitto } from '../helpers/mqtt/mqtt.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';

@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { startRegistries } from '../helpers/admin/registry.ts';
 import { parseCpuSeconds } from './process-usage.ts';

@@ -1,8 +1,8 @@
 /** The restart of a killed follower that holds a million znodes. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { roundRobin } from '../../node/cli/bench/load-client.ts';
-import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
+import { roundRobin } from '../../node/tools/cli/bench/load-client.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { until } from '../helpers/system/processes.ts';

@@ -1,8 +1,8 @@
 /** The interface between the benchmark and a kind of server. */
 
-import type { OpenLoadClient } from '../../node/cli/bench/load-client.ts';
-import type { LoadDriver } from '../../node/cli/bench/load-driver.ts';
-import type { WorkloadSettings } from '../../node/cli/bench/workloads.ts';
+import type { OpenLoadClient } from '../../node/tools/cli/bench/load-client.ts';
+import type { LoadDriver } from '../../node/tools/cli/bench/load-driver.ts';
+import type { WorkloadSettings } from '../../node/tools/cli/bench/workloads.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 
 export const SERVERS = 3;

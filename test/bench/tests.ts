@@ -1,6 +1,6 @@
 /** The benchmark's tests, by name. */
-import type { LoadDriver, LoadResult } from '../../node/cli/bench/load-driver.ts';
-import type { Workload } from '../../node/cli/bench/workloads.ts';
+import type { LoadDriver, LoadResult } from '../../node/tools/cli/bench/load-driver.ts';
+import type { Workload } from '../../node/tools/cli/bench/workloads.ts';
 import { withCpuLimit } from './cgroup.ts';
 import type { DataDisks, DiskTraffic } from './data-disks.ts';
 import { runRound } from './failover-round.ts';

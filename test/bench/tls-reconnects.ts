@@ -1,5 +1,5 @@
 /** The `tls` workload of bench-waits: 500 clients with certificates reconnect at once. */
-import { dialTls } from '../../node/tls/dial.ts';
+import { dialTls } from '../../node/common/tls/dial.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { type Credentials, WireClient } from '../helpers/clients/wire-client.ts';
 import { claimPorts } from '../helpers/net/ports.ts';

@@ -1,12 +1,12 @@
 /** Picket and Apache ZooKeeper, with the same load generator and ZooKeeper's default settings. */
 
-import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
-import { roundRobin } from '../../node/cli/bench/load-client.ts';
-import { RequestLoad } from '../../node/cli/bench/request-load.ts';
-import type { Requests } from '../../node/cli/bench/requests.ts';
-import { prepareWorkload } from '../../node/cli/bench/workloads.ts';
-import { parseConnectString } from '../../node/client/connect-string.ts';
-import { systemTimers } from '../../node/net/system-clock.ts';
+import { parseConnectString } from '../../node/client/session/connect-string.ts';
+import { systemTimers } from '../../node/common/system/system-clock.ts';
+import { BenchTree } from '../../node/tools/cli/bench/bench-tree.ts';
+import { roundRobin } from '../../node/tools/cli/bench/load-client.ts';
+import { RequestLoad } from '../../node/tools/cli/bench/request-load.ts';
+import type { Requests } from '../../node/tools/cli/bench/requests.ts';
+import { prepareWorkload } from '../../node/tools/cli/bench/workloads.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
 import { startHosts } from '../helpers/boards/board-host.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { it } from 'node:test';
-import { type Boards, BoardsError } from '../../node/lab/boards/boards.ts';
-import type { Fault } from '../../node/lab/boards/faults.ts';
+import { type Boards, BoardsError } from '../../node/tools/lab/boards/boards.ts';
+import type { Fault } from '../../node/tools/lab/boards/faults.ts';
 import {
   awaitLeader,
   boardOf,

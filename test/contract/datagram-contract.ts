@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorCode } from '../../node/core/system-error.ts';
-import type { DatagramPort } from '../../node/net/network.ts';
+import type { DatagramPort } from '../../node/server/net/network.ts';
 import type { NetworkUnderTest } from './network-contract.ts';
 
 /** `ports` are free ports on the `server` and the `client` machine. */

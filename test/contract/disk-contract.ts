@@ -5,7 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { inflateRawSync } from 'node:zlib';
 import { errorCode } from '../../node/core/system-error.ts';
-import type { Disk, DiskFile, Done, OpenMode } from '../../node/log/disk.ts';
+import type { Disk, DiskFile, Done, OpenMode } from '../../node/storage/log/disk.ts';
 
 export interface DiskUnderTest {
   readonly disk: Disk;

@@ -5,14 +5,14 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { PeerState, type Vote } from '../../node/core/zab/election/vote.ts';
-import { queryElections } from '../../node/ensemble/query-elections.ts';
-import type { BoardEvent, CapturedVote } from '../../node/lab/boards/boards.ts';
-import type { Fault } from '../../node/lab/boards/faults.ts';
-import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
-import { openLocal } from '../../node/lab/boards/local/open-local.ts';
-import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import { queryElections } from '../../node/server/ensemble/query-elections.ts';
+import { ExitCode } from '../../node/server/runtime/exit-codes.ts';
+import type { BoardEvent, CapturedVote } from '../../node/tools/lab/boards/boards.ts';
+import type { Fault } from '../../node/tools/lab/boards/faults.ts';
+import type { LocalBoards } from '../../node/tools/lab/boards/local/local-boards.ts';
+import { openLocal } from '../../node/tools/lab/boards/local/open-local.ts';
 import {
   awaitLeader,
   boardOf,

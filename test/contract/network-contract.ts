@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorCode } from '../../node/core/system-error.ts';
-import type { Network, Server, Socket } from '../../node/net/network.ts';
+import type { Network, Server, Socket } from '../../node/server/net/network.ts';
 
 export interface NetworkUnderTest {
   /** The network of the listening machine, `host`. */

@@ -1,6 +1,6 @@
 /**
- * Encodes a request from a list of typed fields. It is independent of node/jute, so that a bug in
- * the product's codec cannot cancel itself out, and it can encode malformed requests.
+ * Encodes a request from a list of typed fields. It is independent of node/common/jute, so that a
+ * bug in the product's codec cannot cancel itself out, and it can encode malformed requests.
  */
 
 /** Permissions, scheme and id; null encodes a null ustring. */

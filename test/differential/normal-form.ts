@@ -2,7 +2,8 @@
  * Normalizes a server's frame to text that is equal for two servers exactly when no client could
  * distinguish the frames. Zxids are relative to the start of the run, sessions are numbered in
  * order, and times are reduced to zero or nonzero. Names and ids are sorted, because ZooKeeper
- * returns them in hash-table order. Undecodable bytes are shown in hex. Independent of node/jute.
+ * returns them in hash-table order. Undecodable bytes are shown in hex. Independent of
+ * node/common/jute.
  */
 import { errorMessage } from '../../node/core/system-error.ts';
 import { opName, type Part, replyOf, resultOf } from './operations.ts';

@@ -2,7 +2,7 @@
  * Random `reconfig` requests for an ensemble whose servers 1 to 3 run. `<N>` stands for the line of
  * such a server, because its ports differ between the two ensembles.
  */
-import type { Reconfiguration } from '../../node/client/zookeeper-client.ts';
+import type { Reconfiguration } from '../../node/client/session/zookeeper-client.ts';
 import type { Prng } from '../../node/core/prng.ts';
 
 export interface ReconfigStep {

@@ -3,7 +3,7 @@
  * compares each error or reply, and then the config znode and its watch on every server.
  */
 import assert from 'node:assert/strict';
-import type { DataAndStat, ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import type { DataAndStat, ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { Prng } from '../../node/core/prng.ts';
 import { parseConfigVersion } from '../../node/core/zab/voter-list.ts';
 import { connectClient } from '../helpers/clients/client-tree.ts';

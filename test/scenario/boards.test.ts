@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
-import type { Operation } from '../../node/lab/clients/history.ts';
-import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../node/server/runtime/exit-codes.ts';
+import type { Operation } from '../../node/tools/lab/clients/history.ts';
 import { Boards } from '../sim/boards.ts';
 import type { SimClient } from '../sim/world/sim-client.ts';
 

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../node/core/prng.ts';
 import { makeZxid, type Zxid } from '../../node/core/zxid.ts';
-import { type Recovered, recoverJournal } from '../../node/log/journal/recovery.ts';
-import { writeSnapshot } from '../../node/log/snapshots/snapshot-writer.ts';
+import { type Recovered, recoverJournal } from '../../node/storage/log/journal/recovery.ts';
+import { writeSnapshot } from '../../node/storage/log/snapshots/snapshot-writer.ts';
 import {
   appendNow,
   createSnapshotSource,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import type { EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { ClientHistory } from '../../node/lab/clients/history.ts';
+import { ClientHistory } from '../../node/tools/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
 import { generatePlan, type Plan } from './plan.ts';
 import { SimClient } from './world/sim-client.ts';

@@ -1,12 +1,12 @@
 /** The boards, network and other simulated devices of one run. */
 
-import { loadConfig } from '../../node/config/load-config.ts';
-import type { PeerConfig } from '../../node/config/peer-config.ts';
+import { loadConfig } from '../../node/common/config/load-config.ts';
+import type { PeerConfig } from '../../node/common/config/peer-config.ts';
 import { Prng } from '../../node/core/prng.ts';
 import { DEFAULT_WINDOW_LIMITS } from '../../node/core/zab/history.ts';
 import { formatServerLine, type ServerSpec } from '../../node/core/zab/membership/server-line.ts';
-import { digestUser } from '../../node/lab/clients/identity.ts';
-import type { PeerHooks } from '../../node/runtime/peer-options.ts';
+import type { PeerHooks } from '../../node/server/runtime/peer-options.ts';
+import { digestUser } from '../../node/tools/lab/clients/identity.ts';
 import { VirtualTime } from '../helpers/sim/virtual-time.ts';
 import { LinkFaults } from './link-faults.ts';
 import { Operator } from './operator.ts';

@@ -1,7 +1,7 @@
 /** Complete servers on boards that overheat, lose voltage, recover and fail again. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { boardCommand } from '../../node/config/remedies.ts';
+import { boardCommand } from '../../node/common/config/remedies.ts';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { createFinding } from '../helpers/boards/fake-board.ts';

@@ -4,7 +4,7 @@
  * timers, so any wait for a timer stands out.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { ClientHistory } from '../../node/lab/clients/history.ts';
+import { ClientHistory } from '../../node/tools/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
 import { generatePlan } from './plan.ts';
 import type { SimBoard } from './world/sim-board.ts';

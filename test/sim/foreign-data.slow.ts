@@ -1,7 +1,7 @@
 /** Complete servers with foreign, stale or missing data. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../node/server/runtime/exit-codes.ts';
 import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import { Boards } from './boards.ts';
 import { createForeignCards, generateIdentityPlan } from './foreign-data.ts';

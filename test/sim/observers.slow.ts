@@ -1,9 +1,9 @@
 /** What observers cost, and what their clients see, in virtual time with default timeouts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Client } from '../../node/client/library/api.ts';
 import { parseServerStats } from '../../node/core/boards/server-stats.ts';
 import type { Input } from '../../node/core/zab/inputs.ts';
-import type { Client } from '../../node/library/api.ts';
 import { Stage } from './applications/stage.ts';
 import { createRequest, READ_ROOT } from './applications/stock-application.ts';
 import { Boards } from './boards.ts';

@@ -18,7 +18,7 @@ import {
 } from '../../node/core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../node/core/zab/membership/server-line.ts';
 import type { Output } from '../../node/core/zab/outputs.ts';
-import { ClientHistory } from '../../node/lab/clients/history.ts';
+import { ClientHistory } from '../../node/tools/lab/clients/history.ts';
 import type { Checker } from './checkers/checker.ts';
 import type { CoverageEvent } from './checkers/coverage.ts';
 import { ADMIN_CREDENTIALS, addressOf, type SimEnsemble, serverOf } from './ensemble.ts';

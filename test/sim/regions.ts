@@ -6,7 +6,7 @@ import type { Prng } from '../../node/core/prng.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode, type MultiOp, type Request } from '../../node/core/request/requests.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
-import { digestUser } from '../../node/lab/clients/identity.ts';
+import { digestUser } from '../../node/tools/lab/clients/identity.ts';
 
 const TRANSIENTS = ['/k0', '/k1', '/t0', '/t1'];
 const ACL_PATHS = ['/g0', '/g1'];

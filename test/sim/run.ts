@@ -5,10 +5,10 @@
 
 import { InvariantError } from '../../node/core/invariant.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
-import { checkAppliedOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
-import { Violation } from '../../node/lab/checkers/violation.ts';
-import { checkWatches } from '../../node/lab/checkers/watches.ts';
-import { ClientHistory } from '../../node/lab/clients/history.ts';
+import { checkAppliedOnce, checkNothingLost } from '../../node/tools/lab/checkers/durability.ts';
+import { Violation } from '../../node/tools/lab/checkers/violation.ts';
+import { checkWatches } from '../../node/tools/lab/checkers/watches.ts';
+import { ClientHistory } from '../../node/tools/lab/clients/history.ts';
 import { Applications } from './applications/applications.ts';
 import { ApplicationFaults } from './applications/faults.ts';
 import { AckedDurable } from './checkers/acked-durable.ts';

@@ -7,9 +7,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { FOUR_LETTER_WORDS } from '../../node/admin/words/four-letter.ts';
-import { KNOWN_KEYS } from '../../node/config/keys/known-keys.ts';
-import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
+import { KNOWN_KEYS } from '../../node/common/config/keys/known-keys.ts';
+import { FOUR_LETTER_WORDS } from '../../node/server/admin/words/four-letter.ts';
+import { exitCodeTable } from '../../node/server/runtime/exit-codes.ts';
 import {
   anchorOf,
   blocksOf,
@@ -109,7 +109,7 @@ describe('the manual', () => {
   it('names only source files that exist', () => {
     assert.ok(pages().flatMap(({ text }) => sourcesIn(text)).length > 20);
     assert.deepEqual(pages().flatMap(missingSources), []);
-    const text = '`node/lab/checkers` has `responses.ts`, but no `serve.ts`; see `server/serve.ts`';
+    const text = '`node/tools/lab` has `record.ts`, but no `serve.ts`; see `server/main/serve.ts`';
     assert.deepEqual(missingSources({ name: 'x.md', text }), ['x.md: serve.ts']);
   });
 
@@ -162,11 +162,13 @@ describe('the reference tables', () => {
 
   it("list every method and option of the library's interfaces", () => {
     const codes = codesIn(readFile('docs/reference/library-api.md').text).join(' ');
-    const members = ['node/library/api.ts', 'node/testing/testing-api.ts'].flatMap((file) => {
-      // The fields of a stat are ZooKeeper's.
-      const types = readFile(file).text.replace(/^export interface Stat \{[^}]*\}/m, '');
-      return Array.from(types.matchAll(/^ {2}(?:readonly )?(\w+)[?:(<]/gm), ([, name]) => name);
-    });
+    const members = ['node/client/library/api.ts', 'node/client/testing/testing-api.ts'].flatMap(
+      (file) => {
+        // The fields of a stat are ZooKeeper's.
+        const types = readFile(file).text.replace(/^export interface Stat \{[^}]*\}/m, '');
+        return Array.from(types.matchAll(/^ {2}(?:readonly )?(\w+)[?:(<]/gm), ([, name]) => name);
+      },
+    );
     assert.ok(members.length > 100);
     assert.deepEqual(
       members.filter((name) => !new RegExp(`\\b${name}\\b`).test(codes)),

@@ -18,7 +18,7 @@ test('the text of every bug occurs exactly once in the sources', () => {
 });
 
 test("the library's seeded bugs apply", () => {
-  for (const { bugs } of RUNS) patchFiles(path.join(SOURCES, 'library'), bugs);
+  for (const { bugs } of RUNS) patchFiles(path.join(SOURCES, 'client/library'), bugs);
 });
 
 test("the operator's seeded bugs apply", () => {

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
+import { exitCodeTable } from '../../node/server/runtime/exit-codes.ts';
 import {
   codeOf,
   filesDirectlyIn,
@@ -212,27 +212,27 @@ describe('imports', () => {
     const folderOf = (file: string) => /^node\/(cli|management)\/[^/]+/.exec(file)?.[0] ?? file;
     assert.deepEqual(importCycle(program, folderOf), []);
     const files = [
-      { name: 'node/cli/a/x.ts', text: "import '../b/x.ts';" },
-      { name: 'node/cli/b/y.ts', text: "import '../a/y.ts';" },
+      { name: 'node/tools/cli/a/x.ts', text: "import '../b/x.ts';" },
+      { name: 'node/tools/cli/b/y.ts', text: "import '../a/y.ts';" },
     ];
     assert.deepEqual(importCycle(files), []);
-    assert.deepEqual(importCycle(files, folderOf), ['node/cli/a', 'node/cli/b']);
+    assert.deepEqual(importCycle(files, folderOf), ['node/tools/cli/a', 'node/tools/cli/b']);
   });
 
   it('are checked by a rule that can fail', () => {
     const check = (name: string, from: string): string[] =>
       forbiddenImports({ name, text: `import type { A } from '${from}';\n` });
     assert.deepEqual(check('node/core/zab/a.ts', '../zxid.ts'), []);
-    assert.deepEqual(check('node/runtime/a.ts', '../core/zxid.ts'), []);
+    assert.deepEqual(check('node/server/runtime/a.ts', '../core/zxid.ts'), []);
     assert.deepEqual(check('node/core/a.ts', '../jute/writer.ts'), ['../jute/writer.ts']);
-    assert.deepEqual(check('node/log/a.ts', '../jute/writer.ts'), ['../jute/writer.ts']);
-    assert.deepEqual(check('node/runtime/a/b.ts', '../../admin/c.ts'), ['../../admin/c.ts']);
+    assert.deepEqual(check('node/storage/log/a.ts', '../jute/writer.ts'), ['../jute/writer.ts']);
+    assert.deepEqual(check('node/server/runtime/a/b.ts', '../../admin/c.ts'), ['../../admin/c.ts']);
     assert.deepEqual(check('node/elsewhere/a.ts', './b.ts'), [
       'is in no module of ARCHITECTURE.md',
     ]);
-    assert.deepEqual(check('node/sessions/a.ts', '../client/b.ts'), []);
-    assert.deepEqual(check('node/client/a.ts', '../net/b.ts'), ['../net/b.ts']);
-    assert.deepEqual(check('node/cli/a.ts', '../../test/helpers/b.ts'), [
+    assert.deepEqual(check('node/server/sessions/a.ts', '../client/b.ts'), []);
+    assert.deepEqual(check('node/client/session/a.ts', '../net/b.ts'), ['../net/b.ts']);
+    assert.deepEqual(check('node/tools/cli/a.ts', '../../test/helpers/b.ts'), [
       '../../test/helpers/b.ts',
     ]);
     const several = "import {\n  a,\n  b,\n} from '../mqtt/a.ts';\nexport { c } from './c.ts';\n";

@@ -5,12 +5,12 @@
  */
 
 import net from 'node:net';
+import { FrameSplitter } from '../../../node/common/formats/frames.ts';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
-import { FrameSplitter } from '../../../node/formats/frames.ts';
-import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
-import { LogLimiter } from '../../../node/net/log-limiter.ts';
+import { Listener, type ListenPolicy } from '../../../node/server/net/listener.ts';
+import { LogLimiter } from '../../../node/server/net/log-limiter.ts';
 import {
   COMMAND_BYTES_MAX,
   createChallenge,

@@ -7,10 +7,10 @@
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { decodeFields, encodeCbor } from '../../../node/common/formats/cbor.ts';
+import { encodeLengthPrefixed } from '../../../node/common/formats/frames.ts';
 import { acceptedKeys, type ClusterKey } from '../../../node/core/boards/key-forms.ts';
-import { decodeFields, encodeCbor } from '../../../node/formats/cbor.ts';
-import { encodeLengthPrefixed } from '../../../node/formats/frames.ts';
-import type { Fields } from '../../../node/net/local/local-link.ts';
+import type { Fields } from '../../../node/server/net/local/local-link.ts';
 import {
   decodePowerCommand,
   decodePowerMessage,

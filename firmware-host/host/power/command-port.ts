@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
-import { POWER_SOCKET } from '../../../node/log/layout.ts';
-import { type Fields, LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
-import { closeServer } from '../../../node/net/sockets.ts';
+import { type Fields, LocalLink, localAddress } from '../../../node/server/net/local/local-link.ts';
+import { closeServer } from '../../../node/server/net/sockets.ts';
+import { POWER_SOCKET } from '../../../node/storage/log/layout.ts';
 import {
   decodePowerCommand,
   HEARTBEAT_TIMEOUT_MS,

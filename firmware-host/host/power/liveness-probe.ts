@@ -1,7 +1,8 @@
 /** Checks whether a board is running. Its kernel answers TCP even if no program is listening. */
+
+import { connectTcp, lookUpPeer } from '../../../node/common/names/resolver.ts';
 import { errorCode } from '../../../node/core/system-error.ts';
-import { connectTcp, lookUpPeer } from '../../../node/names/resolver.ts';
-import type { NetAddress } from '../../../node/net/sockets.ts';
+import type { NetAddress } from '../../../node/server/net/sockets.ts';
 
 export interface LivenessProbe {
   isReachable(): Promise<boolean>;

@@ -1,6 +1,6 @@
 /** Recognizes a masked systemd-logind, as on DietPi. Only root can shut down without it. */
 import path from 'node:path';
-import { realPath } from '../../../node/formats/optional-files.ts';
+import { realPath } from '../../../node/common/formats/optional-files.ts';
 
 export const LOGIND_COMMAND =
   'sudo apt install dbus polkitd && sudo systemctl unmask systemd-logind && ' +

@@ -2,9 +2,9 @@
  * Accepts commands from `picket power` and other host agents, and switches the reachable relays. It
  * must never leave a board off for longer than requested, or execute an unauthorized command.
  */
-import type { PeerConfig } from '../../../node/config/peer-config.ts';
-import { isLoopback, type NameResolver, systemResolver } from '../../../node/net/names.ts';
-import type { NetAddress } from '../../../node/net/sockets.ts';
+import type { PeerConfig } from '../../../node/common/config/peer-config.ts';
+import { isLoopback, type NameResolver, systemResolver } from '../../../node/server/net/names.ts';
+import type { NetAddress } from '../../../node/server/net/sockets.ts';
 import type { HostComponent, HostContext } from '../component.ts';
 import { Wiring } from '../wiring.ts';
 import { AgentPort } from './agent-port.ts';

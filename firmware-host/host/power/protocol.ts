@@ -2,10 +2,11 @@
  * Power commands and the host agent's responses. The same messages are used on the local socket of
  * `picket power` and between host agents over the network.
  */
+
+import { fieldsOf, integerOf, itemsOf, textOf } from '../../../node/common/formats/json.ts';
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
-import { fieldsOf, integerOf, itemsOf, textOf } from '../../../node/formats/json.ts';
-import type { Fields } from '../../../node/net/local/local-link.ts';
+import type { Fields } from '../../../node/server/net/local/local-link.ts';
 
 /** Only agents send `busy` (asks which board is being switched) and `shutDown` (halts a board). */
 export const POWER_ACTIONS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;

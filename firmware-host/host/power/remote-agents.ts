@@ -1,11 +1,11 @@
 /** Sends commands to the host agents of other boards. Requires the cluster key. */
 
 import { randomInt } from 'node:crypto';
+import { FrameSplitter } from '../../../node/common/formats/frames.ts';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../../node/core/clock.ts';
-import { FrameSplitter } from '../../../node/formats/frames.ts';
-import { dial } from '../../../node/net/names.ts';
-import type { NetAddress } from '../../../node/net/sockets.ts';
+import { dial } from '../../../node/server/net/names.ts';
+import type { NetAddress } from '../../../node/server/net/sockets.ts';
 import {
   CHALLENGE_BYTES,
   RESPONSE_BYTES_MAX,

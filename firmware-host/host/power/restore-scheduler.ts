@@ -6,14 +6,14 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
+import { fieldsOf, isInteger } from '../../../node/common/formats/json.ts';
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
-import { fieldsOf, isInteger } from '../../../node/formats/json.ts';
-import { POWER_FILE_NAME } from '../../../node/log/layout.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { replaceFileSync } from '../../../node/log/replace-file.ts';
+import { POWER_FILE_NAME } from '../../../node/storage/log/layout.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { replaceFileSync } from '../../../node/storage/log/replace-file.ts';
 
 export interface RestoreSchedulerOptions {
   /** The server's dataDir. */

@@ -2,9 +2,9 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { fieldsOf } from '../../../node/common/formats/json.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
-import { fieldsOf } from '../../../node/formats/json.ts';
-import { ProcessTree, SHELL } from '../../../node/net/local/process-tree.ts';
+import { ProcessTree, SHELL } from '../../../node/server/net/local/process-tree.ts';
 import type { HostContext } from '../component.ts';
 import { LOGIND_COMMAND, lacksLogind } from './logind.ts';
 import { outcome, type PowerOutcome } from './protocol.ts';

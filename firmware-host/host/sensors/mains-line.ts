@@ -4,7 +4,7 @@
  * exits.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import type { GpioLineConfig } from '../../../node/config/peer-config.ts';
+import type { GpioLineConfig } from '../../../node/common/config/peer-config.ts';
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';

@@ -3,7 +3,7 @@
  * GPIO line, or both. With both, the GPIO line determines the mains state, because it is faster.
  */
 
-import type { SupplyConfig } from '../../../node/config/peer-config.ts';
+import type { SupplyConfig } from '../../../node/common/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';

@@ -3,9 +3,9 @@
  * requires no password. Any protocol error closes the connection, and the next request reconnects.
  */
 import type net from 'node:net';
-import type { UpsConfig } from '../../../node/config/peer-config.ts';
+import type { UpsConfig } from '../../../node/common/config/peer-config.ts';
+import { connectTcp } from '../../../node/common/names/resolver.ts';
 import type { Timers } from '../../../node/core/clock.ts';
-import { connectTcp } from '../../../node/names/resolver.ts';
 
 export type UpsResponse =
   | { readonly kind: 'value'; readonly text: string }

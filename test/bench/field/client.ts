@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode } from '../../../node/client/client-error.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import type { SessionEvent } from '../../../node/client/zookeeper-session.ts';
+import { hasCode } from '../../../node/client/session/client-error.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import type { SessionEvent } from '../../../node/client/session/zookeeper-session.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { epochOf } from '../../../node/core/zxid.ts';
 

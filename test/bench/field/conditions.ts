@@ -1,9 +1,9 @@
 /** The conditions of `bench-field`, and how one round of each is measured. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Boards } from '../../../node/lab/boards/boards.ts';
-import type { Program } from '../../../node/lab/boards/faults.ts';
-import { addressOf, growTree } from '../../../node/lab/run/lab-tree.ts';
+import type { Boards } from '../../../node/tools/lab/boards/boards.ts';
+import type { Program } from '../../../node/tools/lab/boards/faults.ts';
+import { addressOf, growTree } from '../../../node/tools/lab/run/lab-tree.ts';
 import { fourLetter, parseMntr, parseSrvr } from '../../helpers/admin/four-letter.ts';
 import {
   awaitLeader,

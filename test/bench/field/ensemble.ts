@@ -2,10 +2,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Boards } from '../../../node/lab/boards/boards.ts';
-import type { Command } from '../../../node/lab/boards/commands.ts';
-import type { Program } from '../../../node/lab/boards/faults.ts';
-import { openBoards } from '../../../node/lab/boards/open-boards.ts';
+import type { Boards } from '../../../node/tools/lab/boards/boards.ts';
+import type { Command } from '../../../node/tools/lab/boards/commands.ts';
+import type { Program } from '../../../node/tools/lab/boards/faults.ts';
+import { openBoards } from '../../../node/tools/lab/boards/open-boards.ts';
 import { apacheClassPath } from '../../helpers/apache/apache.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
 

@@ -5,9 +5,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { errorMessage } from '../../../node/core/system-error.ts';
-import type { Boards } from '../../../node/lab/boards/boards.ts';
-import type { Program } from '../../../node/lab/boards/faults.ts';
-import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import type { Boards } from '../../../node/tools/lab/boards/boards.ts';
+import type { Program } from '../../../node/tools/lab/boards/faults.ts';
+import { virtualUnavailableReason } from '../../../node/tools/lab/boards/virtual/requirements.ts';
 import { ZOOKEEPER_LINE } from '../../helpers/apache/versions.ts';
 import { softwareMissing } from '../../helpers/interop/software.ts';
 import { awaitLeader } from '../../helpers/lab/lab-boards.ts';

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { Command } from '../../../node/lab/boards/commands.ts';
-import { addressOf, wrapInBoardNamespace } from '../../../node/lab/boards/virtual/network.ts';
+import type { Command } from '../../../node/tools/lab/boards/commands.ts';
+import { addressOf, wrapInBoardNamespace } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { fourLetter, parseSrvr, type ServerReport } from '../../helpers/admin/four-letter.ts';
 import { NO_FAULT_STORE_ENV } from '../../helpers/boards/no-fault-store.ts';
 import { SHIPPED_TICKS, tickLines } from '../../helpers/servers/timeouts.ts';

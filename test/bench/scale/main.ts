@@ -6,11 +6,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { wrapInNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
+import { wrapInNewNetwork } from '../../../node/tools/lab/boards/virtual/network.ts';
 import {
   deviceUnavailableReason,
   virtualUnavailableReason,
-} from '../../../node/lab/boards/virtual/requirements.ts';
+} from '../../../node/tools/lab/boards/virtual/requirements.ts';
 import { apacheUnavailableReason } from '../../helpers/apache/apache.ts';
 import { ZOOKEEPER_LINE } from '../../helpers/apache/versions.ts';
 import { log, parsePositive, parseRounds, print, runMain, select } from '../command-line.ts';

@@ -3,14 +3,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Command, shellCommand } from '../../../node/lab/boards/commands.ts';
+import { type Command, shellCommand } from '../../../node/tools/lab/boards/commands.ts';
 import {
   addressOf,
   insertTaps,
   preferCubic,
   wrapInBoardNamespace,
   wrapWithTaps,
-} from '../../../node/lab/boards/virtual/network.ts';
+} from '../../../node/tools/lab/boards/virtual/network.ts';
 import { killOnExit } from '../../helpers/system/processes.ts';
 import { runCommand } from '../../helpers/system/system-commands.ts';
 

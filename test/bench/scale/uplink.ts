@@ -4,7 +4,7 @@
  * the benchmark's clients are exempt from both, so that a client is local to every site.
  */
 import fs from 'node:fs';
-import { DelayLine } from '../../../node/lab/boards/speed/link-speed.ts';
+import { DelayLine } from '../../../node/tools/lab/boards/speed/link-speed.ts';
 
 const FRAME_BYTES_MAX = 2048;
 const MAC_BYTES = 6;

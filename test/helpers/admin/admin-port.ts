@@ -1,7 +1,7 @@
 /** An HTTP client for the servers' ports. It allows any headers and adds no browser headers. */
 import http from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import type { PicketEnsemble } from '../servers/picket.ts';
 import { until } from '../system/processes.ts';
 

@@ -3,7 +3,7 @@
  * an election, services and steady traffic. The sensors are simulated, which needs root.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Client, connect } from '../../../node/library/index.ts';
+import { type Client, connect } from '../../../node/client/library/index.ts';
 import { MountedBoard, mountedBoardsSkipReason } from '../boards/mounted-board.ts';
 import { TestBroker } from '../mqtt/mqtt.ts';
 import { claimPorts } from '../net/ports.ts';

@@ -1,9 +1,10 @@
 /** A fixture for PeerMetrics on virtual time, with builders for its inputs and outputs. */
+
+import { MetricsRegistry } from '../../../node/common/metrics/metrics.ts';
+import { PeerMetrics } from '../../../node/common/metrics/peer-metrics.ts';
+import type { Summary } from '../../../node/common/metrics/summary.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output, Role } from '../../../node/core/zab/outputs.ts';
-import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
-import { PeerMetrics } from '../../../node/metrics/peer-metrics.ts';
-import type { Summary } from '../../../node/metrics/summary.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 
 export function setUp() {

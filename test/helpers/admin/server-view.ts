@@ -2,16 +2,17 @@
  * ServerView fixtures that match the ZooKeeper servers whose output was captured: the leader and a
  * follower of a three-server ensemble, and a standalone server, with one session each.
  */
+
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import { SessionId } from '../../../node/core/session-id.ts';
+import type { DigestEntry } from '../../../node/core/tree/digest/digest-log.ts';
 import type {
   ConnectionSessionView,
   ConnectionView,
   MetricsView,
   ServerControl,
   ServerView,
-} from '../../../node/admin/view/view-types.ts';
-import { OpCode } from '../../../node/core/request/op-code.ts';
-import { SessionId } from '../../../node/core/session-id.ts';
-import type { DigestEntry } from '../../../node/core/tree/digest/digest-log.ts';
+} from '../../../node/server/admin/view/view-types.ts';
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: Debian's build left the variable in
 export const APACHE_VERSION = '3.8.0-${mvngit.commit.id}, built on 2024-12-29 17:54 UTC';

@@ -1,7 +1,7 @@
 /** Web UI test fixtures: server configuration, a user named Ana, and an API client. */
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { type AclList, Perms } from '../../../node/core/tree/acl/acl.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { type Ensemble, hostPort } from '../servers/ensemble.ts';
 import { ADMIN_CONFIG, type HttpCall, httpRequest, openRequest } from './admin-port.ts';
 

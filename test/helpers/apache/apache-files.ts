@@ -1,8 +1,8 @@
 /** Writes data files in the same way as an Apache ZooKeeper server. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { adler32 } from '../../../node/apache/adler32.ts';
-import { writeApacheSnapshot } from '../../../node/apache/write-snapshot.ts';
+import { encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
@@ -10,8 +10,8 @@ import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { DIGEST_VERSION } from '../../../node/core/tree/digest/digest.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import { encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+import { adler32 } from '../../../node/storage/apache/adler32.ts';
+import { writeApacheSnapshot } from '../../../node/storage/apache/write-snapshot.ts';
 import { tempDir } from '../system/temp-dir.ts';
 
 export const SESSION = new SessionId(0x01000000, 7);

@@ -6,11 +6,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { isInstalled } from '../../../node/lab/boards/commands.ts';
+import { isInstalled } from '../../../node/tools/lab/boards/commands.ts';
 import {
   apacheUnavailableReason as debianUnavailableReason,
   SMALL_JVM,
-} from '../../../node/lab/boards/local/apache-server.ts';
+} from '../../../node/tools/lab/boards/local/apache-server.ts';
 import { fourLetter } from '../admin/four-letter.ts';
 import { claimPorts } from '../net/ports.ts';
 import {

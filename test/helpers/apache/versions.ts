@@ -2,7 +2,7 @@
  * The versions of ZooKeeper and its clients that the tests use. By default these are the pinned
  * releases below; PICKET_ZOOKEEPER=3.8 selects Debian's ZooKeeper, Curator and kazoo instead.
  */
-import { JARS } from '../../../node/lab/boards/local/apache-server.ts';
+import { JARS } from '../../../node/tools/lab/boards/local/apache-server.ts';
 import { mavenDownload, pipDownload } from './downloads.ts';
 
 const ZOOKEEPER_VERSION = '3.9.6';

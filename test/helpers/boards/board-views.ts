@@ -1,11 +1,14 @@
 /** Builders for board views, and a fake server that serves them. */
 
-import type { ServerView } from '../../../node/admin/view/view-types.ts';
-import type { BoardsView } from '../../../node/admin/words/boards.ts';
-import { fourLetterWhitelist, runFourLetterWord } from '../../../node/admin/words/four-letter.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
-import { ClientPort } from '../../../node/net/client/client-port.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
+import type { ServerView } from '../../../node/server/admin/view/view-types.ts';
+import type { BoardsView } from '../../../node/server/admin/words/boards.ts';
+import {
+  fourLetterWhitelist,
+  runFourLetterWord,
+} from '../../../node/server/admin/words/four-letter.ts';
+import { ClientPort } from '../../../node/server/net/client/client-port.ts';
 import { FOLLOWER, RecordingControl } from '../admin/server-view.ts';
 import { CLIENT_BOUNDS } from '../net/raw-sockets.ts';
 import { RecordingLog } from '../system/recording-log.ts';

@@ -5,8 +5,8 @@ import type {
   Reading,
   SignalName,
 } from '../../../firmware-host/signals/signal.ts';
-import type { BoardSource } from '../../../node/runtime/board/board-monitor.ts';
-import type { Fault, FaultStore } from '../../../node/runtime/board/fault-store.ts';
+import type { BoardSource } from '../../../node/server/runtime/board/board-monitor.ts';
+import type { Fault, FaultStore } from '../../../node/server/runtime/board/fault-store.ts';
 
 export class FakeBoardSource implements BoardSource {
   readonly readings = new Map<SignalName, Reading>();

@@ -5,15 +5,15 @@
 import net from 'node:net';
 import process from 'node:process';
 import type { LocalServer } from '../../../firmware-host/host/component.ts';
-import { SERVER_SOCKET } from '../../../node/log/layout.ts';
 import {
   type BoardInfoMessage,
   decodeServerMessage,
   encodeHostMessage,
   type ReadingsMessage,
   type ServerStateMessage,
-} from '../../../node/net/local/host-messages.ts';
-import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
+} from '../../../node/server/net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../../../node/server/net/local/local-link.ts';
+import { SERVER_SOCKET } from '../../../node/storage/log/layout.ts';
 
 export class LinkedServer implements LocalServer {
   message: ServerStateMessage | null = null;

@@ -10,15 +10,15 @@ import { PowerControl } from '../../../firmware-host/host/power/power-control.ts
 import type { RelayOpeners } from '../../../firmware-host/host/power/relay-bank.ts';
 import type { PowerTimeouts } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
+import type { Clock } from '../../../node/core/clock.ts';
 import {
   type PowerCliAction,
   type PowerCommandOptions,
   runPower,
-} from '../../../node/cli/power/power-command.ts';
-import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
-import { loadConfigFile } from '../../../node/config/load-config.ts';
-import type { Clock } from '../../../node/core/clock.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
+} from '../../../node/tools/cli/power/power-command.ts';
+import { createEnsembleProbe } from '../../../node/tools/cli/spare/ensemble-probe.ts';
 import { runPicket } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../servers/picket.ts';

@@ -6,9 +6,9 @@ import fs from 'node:fs';
 import process from 'node:process';
 import { PowerControl } from '../../../firmware-host/host/power/power-control.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
-import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
-import { loadConfigFile } from '../../../node/config/load-config.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
+import { createEnsembleProbe } from '../../../node/tools/cli/spare/ensemble-probe.ts';
 import { TEST_TIMEOUTS } from './power-boards.ts';
 
 const [configFile = '', board = '', file = ''] = process.argv.slice(2);

@@ -3,11 +3,11 @@
  * bad or good pass in seconds, with the same number of polls. The server itself, its pauses and its
  * flushes use real time.
  */
-import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import type { Clock } from '../../../node/core/clock.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
-import { createLogger } from '../../../node/runtime/logger.ts';
-import { serve } from '../../../node/server/serve.ts';
+import { serve } from '../../../node/server/main/serve.ts';
+import { createLogger } from '../../../node/server/runtime/logger.ts';
 
 const SPEEDUP = 20;
 

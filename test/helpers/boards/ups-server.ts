@@ -3,7 +3,7 @@
  * send invalid responses.
  */
 import net from 'node:net';
-import type { UpsConfig } from '../../../node/config/peer-config.ts';
+import type { UpsConfig } from '../../../node/common/config/peer-config.ts';
 import { claimPorts } from '../net/ports.ts';
 
 export class UpsServer {

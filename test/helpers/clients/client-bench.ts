@@ -4,7 +4,18 @@
  */
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import {
+  decodeConnectResponse,
+  encodeConnectRequest,
+  PASSWORD_BYTES,
+} from '../../../node/common/jute/connect.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodeReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
+import { encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import { encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -13,26 +24,15 @@ import { NO_SESSION, type SessionId } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import {
-  decodeConnectResponse,
-  encodeConnectRequest,
-  PASSWORD_BYTES,
-} from '../../../node/jute/connect.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
-import { encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { ClientConnection } from '../../../node/net/client/client-connection.ts';
-import { ConnectionStats, PortStats } from '../../../node/net/client/connection-stats.ts';
-import { OutboundBacklog } from '../../../node/net/client/outbound-backlog.ts';
-import { ReadScheduler } from '../../../node/net/client/read-scheduler.ts';
-import type { Socket } from '../../../node/net/network.ts';
-import { Replica } from '../../../node/replica/replica.ts';
-import { ClientService } from '../../../node/sessions/client-service.ts';
-import { buildClientOptions } from '../../../node/sessions/client-service-options.ts';
-import type { Upstream } from '../../../node/sessions/upstream.ts';
+import { ClientConnection } from '../../../node/server/net/client/client-connection.ts';
+import { ConnectionStats, PortStats } from '../../../node/server/net/client/connection-stats.ts';
+import { OutboundBacklog } from '../../../node/server/net/client/outbound-backlog.ts';
+import { ReadScheduler } from '../../../node/server/net/client/read-scheduler.ts';
+import type { Socket } from '../../../node/server/net/network.ts';
+import { ClientService } from '../../../node/server/sessions/client-service.ts';
+import { buildClientOptions } from '../../../node/server/sessions/client-service-options.ts';
+import type { Upstream } from '../../../node/server/sessions/upstream.ts';
+import { Replica } from '../../../node/storage/replica/replica.ts';
 import { quietLog } from '../mqtt/mqtt.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 

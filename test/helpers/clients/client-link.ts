@@ -1,20 +1,20 @@
 /** The network between clients and their servers, as a proxy that a test can cut and make lossy. */
 import assert from 'node:assert/strict';
 import type net from 'node:net';
-import { OpCode } from '../../../node/core/request/op-code.ts';
-import type { Request } from '../../../node/core/request/requests.ts';
-import { CONFIG_PATH } from '../../../node/core/tree/special-znodes.ts';
 import {
   type ConnectResponse,
   decodeConnectRequest,
   decodeConnectResponse,
   encodeConnectRequest,
-} from '../../../node/jute/connect.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { writeHeaderReply } from '../../../node/jute/replies.ts';
-import { decodeRequest, encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
+} from '../../../node/common/jute/connect.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { writeHeaderReply } from '../../../node/common/jute/replies.ts';
+import { decodeRequest, encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { Request } from '../../../node/core/request/requests.ts';
+import { CONFIG_PATH } from '../../../node/core/tree/special-znodes.ts';
 import { framed } from '../net/raw-sockets.ts';
 import { type Link, TcpProxy } from '../net/tcp-proxy.ts';
 import { splitFrames } from './tampering-proxy.ts';

@@ -3,9 +3,9 @@
  * server, both on Picket (integration) and on Apache ZooKeeper (interop).
  */
 import assert from 'node:assert/strict';
-import { type Dial, dialTcp } from '../../../node/client/transport.ts';
-import type { WatchEvent } from '../../../node/client/watch-registry.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { type Dial, dialTcp } from '../../../node/client/session/transport.ts';
+import type { WatchEvent } from '../../../node/client/session/watch-registry.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { until } from '../system/processes.ts';

@@ -3,7 +3,7 @@
  * ZooKeeper's digest. Trees are equal only if no client could distinguish them.
  */
 import assert from 'node:assert/strict';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { znodeDigest } from '../../../node/core/tree/digest/digest.ts';
 import type { ZnodeRecord } from '../../../node/core/tree/table/znode.ts';
 import { type Ensemble, hostPort } from '../servers/ensemble.ts';

@@ -3,19 +3,19 @@
  * lost connections and wrong responses on demand.
  */
 import net from 'node:net';
-import type { Request } from '../../../node/core/request/requests.ts';
-import { SessionId } from '../../../node/core/session-id.ts';
 import {
   type ConnectRequest,
   decodeConnectRequest,
   encodeConnectRefusal,
   encodeConnectResponse,
-} from '../../../node/jute/connect.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { writeHeaderReply, writeWatcherEvent } from '../../../node/jute/replies.ts';
-import { decodeRequest, decodeRequestHeader } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+} from '../../../node/common/jute/connect.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { writeHeaderReply, writeWatcherEvent } from '../../../node/common/jute/replies.ts';
+import { decodeRequest, decodeRequestHeader } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import type { Request } from '../../../node/core/request/requests.ts';
+import { SessionId } from '../../../node/core/session-id.ts';
 
 export interface Received {
   readonly xid: number;

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import type { Socket } from 'node:net';
 import path from 'node:path';
+import { CLIENT_SERVICE, DigestMd5Client } from '../../../node/common/formats/digest-md5.ts';
+import type { ConnectRequest, ConnectResponse } from '../../../node/common/jute/connect.ts';
+import { decodeWhoAmIReply } from '../../../node/common/jute/reply-decoder.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
-import { CLIENT_SERVICE, DigestMd5Client } from '../../../node/formats/digest-md5.ts';
-import type { ConnectRequest, ConnectResponse } from '../../../node/jute/connect.ts';
-import { decodeWhoAmIReply } from '../../../node/jute/reply-decoder.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { WireClient } from './wire-client.ts';
 
 export const PROVIDER_PACKAGE = 'org.apache.zookeeper.server.auth';

@@ -1,5 +1,5 @@
 /** ZooKeeper's defaults: no request limit. */
-import type { ThrottleRules } from '../../../node/config/keys/throttle-rules.ts';
+import type { ThrottleRules } from '../../../node/common/config/keys/throttle-rules.ts';
 export const NO_THROTTLE: ThrottleRules = {
   maxRequests: 0,
   stallTimeMs: 100,

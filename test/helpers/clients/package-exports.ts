@@ -1,6 +1,6 @@
 /** Loads the bundles that applications import, with the types of their sources. */
-import type * as Library from '../../../node/library/index.ts';
-import type * as Testing from '../../../node/testing/testing.ts';
+import type * as Library from '../../../node/client/library/index.ts';
+import type * as Testing from '../../../node/client/testing/testing.ts';
 
 /** A variable, because the compiler would look for a build that does not exist yet. */
 const PACKAGE: string = 'picket-zk';

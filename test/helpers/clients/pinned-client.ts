@@ -4,10 +4,13 @@
  * such clients.
  */
 import assert from 'node:assert/strict';
+import {
+  decodeGetChildrenReply,
+  decodeWatcherEvent,
+} from '../../../node/common/jute/reply-decoder.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../../node/core/request/requests.ts';
-import { decodeGetChildrenReply, decodeWatcherEvent } from '../../../node/jute/reply-decoder.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { awaitLeader, type Ensemble } from '../servers/ensemble.ts';
 import { until } from '../system/processes.ts';
 import { buildCreate, newSession } from './session-scenario.ts';

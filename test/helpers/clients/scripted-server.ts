@@ -5,16 +5,13 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
-import type { Environment } from '../../../node/client/environment.ts';
-import type { Dial } from '../../../node/client/transport.ts';
-import { OpCode } from '../../../node/core/request/op-code.ts';
-import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import { nameOf } from '../../../node/core/tree/path.ts';
-import type { Stat } from '../../../node/core/tree/stat.ts';
-import { successResult } from '../../../node/core/tree/txn-result.ts';
-import { encodeConnectResponse, PASSWORD_BYTES } from '../../../node/jute/connect.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
+import type { Client } from '../../../node/client/library/api.ts';
+import { LibraryClient } from '../../../node/client/library/client.ts';
+import { Connection } from '../../../node/client/library/connection.ts';
+import type { Environment } from '../../../node/client/session/environment.ts';
+import type { Dial } from '../../../node/client/session/transport.ts';
+import { encodeConnectResponse, PASSWORD_BYTES } from '../../../node/common/jute/connect.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
 import {
   writeCreate2Reply,
   writeGetAclReply,
@@ -23,12 +20,15 @@ import {
   writeMultiReply,
   writePathsReply,
   writeStatReply,
-} from '../../../node/jute/replies.ts';
-import { decodeRequest, decodeRequestHeader } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import type { Client } from '../../../node/library/api.ts';
-import { LibraryClient } from '../../../node/library/client.ts';
-import { Connection } from '../../../node/library/connection.ts';
+} from '../../../node/common/jute/replies.ts';
+import { decodeRequest, decodeRequestHeader } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
+import { nameOf } from '../../../node/core/tree/path.ts';
+import type { Stat } from '../../../node/core/tree/stat.ts';
+import { successResult } from '../../../node/core/tree/txn-result.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 import type { Received } from './fake-zookeeper.ts';
 

@@ -3,11 +3,12 @@
  * ZooKeeper, on Picket and on a mixed ensemble, and the outputs are compared. The lines contain no
  * ids, zxids or times.
  */
+
+import { decodeMultiReply } from '../../../node/common/jute/reply-decoder.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type MultiOp, type Request } from '../../../node/core/request/requests.ts';
-import { decodeMultiReply } from '../../../node/jute/reply-decoder.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { fourLetter, serverReport } from '../admin/four-letter.ts';
 import { awaitEqualZxids, type Ensemble } from '../servers/ensemble.ts';
 import { until } from '../system/processes.ts';

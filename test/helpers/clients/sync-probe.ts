@@ -1,8 +1,8 @@
 /** Sends syncs to real servers, and observes them while they wait. */
 import assert from 'node:assert/strict';
+import { decodePathReply } from '../../../node/common/jute/reply-decoder.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SYNC_PROBE_PATH } from '../../../node/core/request/sync-probe.ts';
-import { decodePathReply } from '../../../node/jute/reply-decoder.ts';
 import { fourLetter, parseMntr } from '../admin/four-letter.ts';
 import type { EnsembleServer } from '../servers/ensemble.ts';
 import { until } from '../system/processes.ts';

@@ -1,5 +1,5 @@
 /** A proxy that modifies the server's frames, to simulate a server with a planted bug. */
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
 import { framed } from '../net/raw-sockets.ts';
 import { TcpProxy } from '../net/tcp-proxy.ts';
 

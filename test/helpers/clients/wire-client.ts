@@ -3,21 +3,21 @@
  * requests. It sends no pings, so only the test's requests keep its session alive.
  */
 import net from 'node:net';
-import type { Request } from '../../../node/core/request/requests.ts';
-import { NO_SESSION, type SessionId } from '../../../node/core/session-id.ts';
 import {
   type ConnectRequest,
   type ConnectResponse,
   decodeConnectResponse,
   encodeConnectRequest,
   PASSWORD_BYTES,
-} from '../../../node/jute/connect.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodeReplyHeader, type ReplyHeader } from '../../../node/jute/reply-decoder.ts';
-import { encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
+} from '../../../node/common/jute/connect.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodeReplyHeader, type ReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
+import { encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
+import type { Request } from '../../../node/core/request/requests.ts';
+import { NO_SESSION, type SessionId } from '../../../node/core/session-id.ts';
 import { withTimeout } from '../system/processes.ts';
 
 const WAIT_MS = 20_000;

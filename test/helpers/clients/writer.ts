@@ -8,9 +8,9 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { hasCode } from '../../../node/client/client-error.ts';
-import type { ZooKeeperClientOptions } from '../../../node/client/client-options.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { hasCode } from '../../../node/client/session/client-error.ts';
+import type { ZooKeeperClientOptions } from '../../../node/client/session/client-options.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import type { ClientTree } from './client-tree.ts';
 

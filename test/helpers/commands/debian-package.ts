@@ -3,7 +3,7 @@ import process from 'node:process';
 import { ARCHITECTURES, type ArchName } from '../../../deploy/debian/architectures.ts';
 import { makePackage } from '../../../deploy/debian/make-package.ts';
 import { fetchNodeRuntime } from '../../../deploy/debian/node-runtime.ts';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 
 const OWN_ARCH = process.arch === 'arm64' ? 'arm64' : 'amd64';
 

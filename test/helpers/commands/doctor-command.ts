@@ -1,8 +1,8 @@
 /** Runs `picket doctor` as a subprocess, and checks the finding that it ranks first. */
 import assert from 'node:assert/strict';
-import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
 import type { FindingCode } from '../../../node/core/boards/finding.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import type { DoctorReport } from '../../../node/tools/cli/doctor/examination.ts';
 import { until } from '../system/processes.ts';
 import { MAIN, runPicket } from './run-picket.ts';
 

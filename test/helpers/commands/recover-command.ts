@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { queryServer } from '../../../node/ensemble/query-server.ts';
-import { readHistory } from '../../../node/offline/picket-data.ts';
+import { queryServer } from '../../../node/server/ensemble/query-server.ts';
+import { readHistory } from '../../../node/storage/offline/picket-data.ts';
 import { connectClient } from '../clients/client-tree.ts';
 import { awaitEqualZxids, type Ensemble } from '../servers/ensemble.ts';
 import type { ServerExit } from '../servers/server-home.ts';

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import type { TestContext } from 'node:test';
-import { type Client, connect } from '../../../node/library/index.ts';
+import { type Client, connect } from '../../../node/client/library/index.ts';
 import { TamperingProxy } from '../clients/tampering-proxy.ts';
 import { TcpProxy } from '../net/tcp-proxy.ts';
 import { PicketEnsemble } from '../servers/picket.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Client, connect } from '../../../node/library/index.ts';
+import { type Client, connect } from '../../../node/client/library/index.ts';
 import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
 import { claimPorts } from '../net/ports.ts';
 import { STABLE_LEADER } from '../servers/picket.ts';

@@ -1,6 +1,6 @@
 /** The arguments and JSON results of `picket status` and `picket spare`. */
-import type { EnsembleStatus } from '../../../node/ensemble/ensemble-status.ts';
-import type { SpareAnswer } from '../../../node/ensemble/spare-answer.ts';
+import type { EnsembleStatus } from '../../../node/server/ensemble/ensemble-status.ts';
+import type { SpareAnswer } from '../../../node/server/ensemble/spare-answer.ts';
 import { runPicket } from './run-picket.ts';
 
 /** A loopback port, or a value for `--server`. */

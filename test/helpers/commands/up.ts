@@ -1,5 +1,5 @@
 /** Ports for `picket up` in tests. */
-import { BASE_PORT_DEFAULT, makePlan } from '../../../node/cli/up/plan.ts';
+import { BASE_PORT_DEFAULT, makePlan } from '../../../node/tools/cli/up/plan.ts';
 import { claimPorts } from '../net/ports.ts';
 
 /** Claims all ports for an ensemble of this size, and returns their base port. */

@@ -1,9 +1,9 @@
 /** Test helpers that query lab boards through their client ports. */
 import assert from 'node:assert/strict';
-import { formatHostPort } from '../../../node/client/connect-string.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import type { Board, Boards, ValueOrReason } from '../../../node/lab/boards/boards.ts';
-import type { Fault } from '../../../node/lab/boards/faults.ts';
+import { formatHostPort } from '../../../node/client/session/connect-string.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import type { Board, Boards, ValueOrReason } from '../../../node/tools/lab/boards/boards.ts';
+import type { Fault } from '../../../node/tools/lab/boards/faults.ts';
 import { fourLetter, parseSrvr } from '../admin/four-letter.ts';
 import { until } from '../system/processes.ts';
 

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import type { RunRecord, Verdict } from '../../../node/lab/record.ts';
+import type { RunRecord, Verdict } from '../../../node/tools/lab/record.ts';
 import { ROOT, readFile } from '../repository/source-files.ts';
 import { tempDir } from '../system/temp-dir.ts';
 

@@ -1,5 +1,5 @@
 /** A synthetic lab record with round numbers: the leader is unplugged and a write is lost. */
-import type { RunRecord, TimedRequest } from '../../../node/lab/record.ts';
+import type { RunRecord, TimedRequest } from '../../../node/tools/lab/record.ts';
 
 export function write(
   atMs: number,

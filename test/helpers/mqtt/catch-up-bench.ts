@@ -1,11 +1,11 @@
 /** A leader's bridge that serves catch-up requests from a real tree, in virtual time. */
 import assert from 'node:assert/strict';
 import { ANYONE, OPEN_ACL_UNSAFE, Perms } from '../../../node/core/tree/acl/acl.ts';
-import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import type { BrokerLink, LinkEvents } from '../../../node/mqtt/broker-link.ts';
-import { CatchUpService } from '../../../node/mqtt/catch-up/catch-up-service.ts';
-import { ChangeNumbering, treeSource } from '../../../node/mqtt/peer-bridge.ts';
-import type { Change, Position, Znode } from '../../../node/mqtt/subscriber/mqtt-api.ts';
+import { MqttBridge, type MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import type { BrokerLink, LinkEvents } from '../../../node/server/mqtt/broker-link.ts';
+import { CatchUpService } from '../../../node/server/mqtt/catch-up/catch-up-service.ts';
+import { ChangeNumbering, treeSource } from '../../../node/server/mqtt/peer-bridge.ts';
+import type { Change, Position, Znode } from '../../../node/server/mqtt/subscriber/mqtt-api.ts';
 import { bytes, create, setAcl, TreeDriver } from '../tree/tree-driver.ts';
 import { MemoryBroker } from './memory-broker.ts';
 import { quietLog } from './mqtt.ts';

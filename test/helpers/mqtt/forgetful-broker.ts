@@ -1,6 +1,6 @@
 /** A broker in virtual time that stores or delivers less than it acknowledges. */
-import type { MqttBridge, MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import type { BrokerLink, LinkEvents } from '../../../node/mqtt/broker-link.ts';
+import type { MqttBridge, MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import type { BrokerLink, LinkEvents } from '../../../node/server/mqtt/broker-link.ts';
 import { MemoryBroker } from './memory-broker.ts';
 import type { FakeTree } from './mqtt.ts';
 

@@ -1,6 +1,6 @@
 /** A broker and its bridges in virtual time, for scenarios that need many resyncs or leaders. */
-import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import type { BrokerLink, LinkEvents } from '../../../node/mqtt/broker-link.ts';
+import { MqttBridge, type MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import type { BrokerLink, LinkEvents } from '../../../node/server/mqtt/broker-link.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 import { type FakeTree, quietLog, type ReceivedEvent } from './mqtt.ts';
 import { RuleSubscriber } from './subscriber-rule.ts';

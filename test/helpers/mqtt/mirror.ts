@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { connect, type IClientOptions, type MqttClient } from 'mqtt';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import { followTree } from '../../../node/mqtt/subscriber/mqtt.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { followTree } from '../../../node/server/mqtt/subscriber/mqtt.ts';
 import { readTree } from '../clients/client-tree.ts';
 import { until } from '../system/processes.ts';
 import { cleanups } from './mqtt-bridge.ts';

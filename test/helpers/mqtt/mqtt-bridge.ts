@@ -3,10 +3,10 @@
  * timeouts, and assertions on the broker's retained state.
  */
 import assert from 'node:assert/strict';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import type { BridgeLimits } from '../../../node/mqtt/limits.ts';
-import { stateTopic } from '../../../node/mqtt/topics.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { MqttBridge, type MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import type { BridgeLimits } from '../../../node/server/mqtt/limits.ts';
+import { stateTopic } from '../../../node/server/mqtt/topics.ts';
 import { runPicket } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
 import { ServerHome } from '../servers/server-home.ts';

@@ -9,7 +9,6 @@ import net from 'node:net';
 import path from 'node:path';
 import { Aedes } from 'aedes';
 import mqtt, { type MqttClient } from 'mqtt';
-import { handleConnection } from '../../../node/cli/up/broker.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
@@ -18,7 +17,8 @@ import type {
   CommittedChange,
   TreeSource,
   ZnodeState,
-} from '../../../node/mqtt/committed-change.ts';
+} from '../../../node/server/mqtt/committed-change.ts';
+import { handleConnection } from '../../../node/tools/cli/up/broker.ts';
 import { condaDownload } from '../apache/downloads.ts';
 import { claimPorts } from '../net/ports.ts';
 import { Program, until } from '../system/processes.ts';

@@ -5,16 +5,20 @@
 
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
-import { MultiError } from '../../../node/client/client-error.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { MultiError } from '../../../node/client/session/client-error.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import type { MultiOp } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import type { BrokerLink, LinkEvents, MessageProperties } from '../../../node/mqtt/broker-link.ts';
-import { ChangeNumbering } from '../../../node/mqtt/peer-bridge.ts';
-import { Access } from '../../../node/mqtt/requests/access.ts';
-import { Executor } from '../../../node/mqtt/requests/executor.ts';
-import { RequestListener } from '../../../node/mqtt/requests/request-listener.ts';
-import { WriteBudget } from '../../../node/mqtt/requests/write-budget.ts';
+import type {
+  BrokerLink,
+  LinkEvents,
+  MessageProperties,
+} from '../../../node/server/mqtt/broker-link.ts';
+import { ChangeNumbering } from '../../../node/server/mqtt/peer-bridge.ts';
+import { Access } from '../../../node/server/mqtt/requests/access.ts';
+import { Executor } from '../../../node/server/mqtt/requests/executor.ts';
+import { RequestListener } from '../../../node/server/mqtt/requests/request-listener.ts';
+import { WriteBudget } from '../../../node/server/mqtt/requests/write-budget.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 import { bytes, create, multi, TreeDriver } from '../tree/tree-driver.ts';
 import { quietLog } from './mqtt.ts';

@@ -1,8 +1,8 @@
 /** Assertions on how jute decoders handle malformed input. */
 import assert from 'node:assert/strict';
+import { JuteError } from '../../../node/common/jute/errors.ts';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { ChildNames } from '../../../node/core/tree/table/znode.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
 
 type Decode = (bytes: Buffer) => unknown;
 

@@ -1,10 +1,10 @@
 /** A Network of socket pairs for the contract tests. All connections go to its one server. */
 
 import { EventEmitter } from 'node:events';
-import { connectInProcess } from '../../../node/net/local/socket-pair.ts';
-import { systemResolver } from '../../../node/net/names.ts';
-import type { Network, Server, Socket } from '../../../node/net/network.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
+import { connectInProcess } from '../../../node/server/net/local/socket-pair.ts';
+import { systemResolver } from '../../../node/server/net/names.ts';
+import type { Network, Server, Socket } from '../../../node/server/net/network.ts';
 
 export class PairNetwork implements Network {
   readonly lookUp = systemResolver.lookUp;

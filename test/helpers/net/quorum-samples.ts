@@ -1,11 +1,12 @@
 /** One message of every type on the quorum port, and a small tree to send over it. */
+
+import type { SnapStreamSink } from '../../../node/common/jute/snapshot-body.ts';
+import type { SnapStreamSource } from '../../../node/common/jute/snapshot-stream.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../node/core/tree/acl/acl.ts';
 import type { ZnodeRecord } from '../../../node/core/tree/table/znode.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
-import type { SnapStreamSink } from '../../../node/jute/snapshot-body.ts';
-import type { SnapStreamSource } from '../../../node/jute/snapshot-stream.ts';
 
 export const SESSION = new SessionId(0x01000123, -5);
 const TXN = Buffer.from('a transaction, as bytes');

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { readOrEmpty } from '../../../node/formats/optional-files.ts';
+import { readOrEmpty } from '../../../node/common/formats/optional-files.ts';
 import { CACHE_DIR } from '../apache/downloads.ts';
 
 const DIR = path.join(CACHE_DIR, 'earlier-runs');

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import os from 'node:os';
 import process from 'node:process';
-import { ProcessTree, SHELL } from '../../../node/net/local/process-tree.ts';
+import { ProcessTree, SHELL } from '../../../node/server/net/local/process-tree.ts';
 
 export interface Step {
   readonly command: readonly string[];

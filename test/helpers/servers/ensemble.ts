@@ -6,9 +6,9 @@
 import type { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { sendFourLetterWord } from '../../../node/client/four-letter-word.ts';
-import { parseSrvr } from '../../../node/client/srvr-response.ts';
-import type { Dial } from '../../../node/client/transport.ts';
+import { sendFourLetterWord } from '../../../node/client/session/four-letter-word.ts';
+import { parseSrvr } from '../../../node/client/session/srvr-response.ts';
+import type { Dial } from '../../../node/client/session/transport.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { serverReport } from '../admin/four-letter.ts';
 import { until } from '../system/processes.ts';

@@ -2,7 +2,7 @@
 import { TreeImage } from '../../../node/core/tree/tree-image.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { QuorumPort } from '../../../node/net/peer/quorum-port.ts';
+import { QuorumPort } from '../../../node/server/net/peer/quorum-port.ts';
 import { until } from '../system/processes.ts';
 import { RecordingLog } from '../system/recording-log.ts';
 

@@ -6,18 +6,21 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
-import { PeerControl } from '../../../node/admin/view/peer-control.ts';
-import { createServerView } from '../../../node/admin/view/server-view.ts';
-import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../../../node/admin/words/four-letter.ts';
-import { FourLetterService } from '../../../node/admin/words/service.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
-import { openDataDirs } from '../../../node/log/data-dir.ts';
-import { findDeviceNumber } from '../../../node/log/file-system.ts';
-import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
-import type { PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
-import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
-import type { InProcessClients } from '../../../node/sessions/in-process-clients.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
+import { PeerControl } from '../../../node/server/admin/view/peer-control.ts';
+import { createServerView } from '../../../node/server/admin/view/server-view.ts';
+import {
+  FOUR_LETTER_WORDS,
+  fourLetterWhitelist,
+} from '../../../node/server/admin/words/four-letter.ts';
+import { FourLetterService } from '../../../node/server/admin/words/service.ts';
+import type { PeerRuntimeOptions } from '../../../node/server/runtime/peer-options.ts';
+import { PeerRuntime } from '../../../node/server/runtime/peer-runtime.ts';
+import type { InProcessClients } from '../../../node/server/sessions/in-process-clients.ts';
+import { openDataDirs } from '../../../node/storage/log/data-dir.ts';
+import { findDeviceNumber } from '../../../node/storage/log/file-system.ts';
+import { OsDisk, writtenBytes } from '../../../node/storage/log/os-disk.ts';
 import { claimPorts } from '../net/ports.ts';
 import { eventually } from '../system/processes.ts';
 import { RecordingLog } from '../system/recording-log.ts';

@@ -3,9 +3,9 @@ import type {
   DataAndStat,
   Reconfiguration,
   ZooKeeperClient,
-} from '../../../node/client/zookeeper-client.ts';
+} from '../../../node/client/session/zookeeper-client.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
-import { digestUser } from '../../../node/lab/clients/identity.ts';
+import { digestUser } from '../../../node/tools/lab/clients/identity.ts';
 import { ApacheEnsemble } from '../apache/apache.ts';
 import { connectClient } from '../clients/client-tree.ts';
 import { until } from '../system/processes.ts';

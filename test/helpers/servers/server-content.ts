@@ -3,7 +3,7 @@
  * znodes), the sessions with their timeouts, and the last zxid. Read from a running server or from
  * the files of a stopped one.
  */
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { recordOf, type ZnodeRecord } from '../../../node/core/tree/table/znode.ts';
 import { formatZxid } from '../../../node/core/zxid.ts';

@@ -6,7 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { lockOwner } from '../../../node/log/lock/lock-file.ts';
+import { lockOwner } from '../../../node/storage/log/lock/lock-file.ts';
 import { startPicket } from '../commands/run-picket.ts';
 import type { Program } from '../system/processes.ts';
 import { TICKS } from './timeouts.ts';

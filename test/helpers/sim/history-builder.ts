@@ -1,18 +1,19 @@
 /**
  * Builds a synthetic history of requests, responses and commits, to test that a checker rejects it.
  */
+
+import { encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import type { ReplyBody } from '../../../node/lab/clients/decode-reply.ts';
+import type { ReplyBody } from '../../../node/tools/lab/clients/decode-reply.ts';
 import {
   ClientHistory,
   type Operation,
   type SessionRecord,
-} from '../../../node/lab/clients/history.ts';
+} from '../../../node/tools/lab/clients/history.ts';
 import { Agreement } from '../../sim/checkers/agreement.ts';
 import type { CheckerContext } from '../../sim/checkers/checker.ts';
 import { SimEnsemble } from '../../sim/ensemble.ts';

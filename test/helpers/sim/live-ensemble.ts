@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
-import { ClientHistory } from '../../../node/lab/clients/history.ts';
+import { ClientHistory } from '../../../node/tools/lab/clients/history.ts';
 import { Agreement } from '../../sim/checkers/agreement.ts';
 import type { Checker, CheckerContext } from '../../sim/checkers/checker.ts';
 import { Digests } from '../../sim/checkers/digests.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { END_MARK_NAME } from '../../../node/log/journal/end-mark.ts';
+import { END_MARK_NAME } from '../../../node/storage/log/journal/end-mark.ts';
 
 /** Overwrites the start of each segment's first batch. No start can skip that without the mark. */
 export function damageJournal(dataDir: string): void {

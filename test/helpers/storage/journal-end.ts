@@ -1,10 +1,10 @@
 /** Reads the end of the journal of a server that may be running. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { readSegments } from '../../../node/log/journal/journal-files.ts';
-import { RecordType } from '../../../node/log/journal/record.ts';
-import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import { readSegments } from '../../../node/storage/log/journal/journal-files.ts';
+import { RecordType } from '../../../node/storage/log/journal/record.ts';
+import { scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { until } from '../system/processes.ts';
 
 export function readEnd(dataDir: string) {

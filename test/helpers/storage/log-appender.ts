@@ -3,9 +3,9 @@
  * transactions until it is killed, and prints each zxid once it is durable.
  */
 import process from 'node:process';
-import { openDataDirs } from '../../../node/log/data-dir.ts';
-import { recoverJournal } from '../../../node/log/journal/recovery.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import { openDataDirs } from '../../../node/storage/log/data-dir.ts';
+import { recoverJournal } from '../../../node/storage/log/journal/recovery.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 
 const directory = process.argv[2] ?? '';
 const dirs = openDataDirs({ dataDir: directory, dataLogDir: directory });

@@ -5,13 +5,16 @@ import { SessionId } from '../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { JournalRecord, TxnRecord } from '../../../node/core/zab/journal-record.ts';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
-import type { JournalOptions } from '../../../node/log/journal/journal.ts';
-import { findJournal } from '../../../node/log/journal/journal-files.ts';
-import { type Recovered, recoverJournal } from '../../../node/log/journal/recovery.ts';
-import { segmentName } from '../../../node/log/journal/segment-header.ts';
-import type { SnapshotNode, SnapshotSource } from '../../../node/log/snapshots/snapshot-format.ts';
-import { snapshotName } from '../../../node/log/snapshots/snapshot-format.ts';
-import { writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
+import type { JournalOptions } from '../../../node/storage/log/journal/journal.ts';
+import { findJournal } from '../../../node/storage/log/journal/journal-files.ts';
+import { type Recovered, recoverJournal } from '../../../node/storage/log/journal/recovery.ts';
+import { segmentName } from '../../../node/storage/log/journal/segment-header.ts';
+import type {
+  SnapshotNode,
+  SnapshotSource,
+} from '../../../node/storage/log/snapshots/snapshot-format.ts';
+import { snapshotName } from '../../../node/storage/log/snapshots/snapshot-format.ts';
+import { writeSnapshot } from '../../../node/storage/log/snapshots/snapshot-writer.ts';
 import type { SimDisk } from './sim-disk.ts';
 
 export const JOURNAL = '/j';

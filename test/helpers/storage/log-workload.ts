@@ -8,10 +8,10 @@ import assert from 'node:assert/strict';
 import { Prng } from '../../../node/core/prng.ts';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import { epochOf, makeZxid, type Zxid } from '../../../node/core/zxid.ts';
-import type { Journal } from '../../../node/log/journal/journal.ts';
-import { type Recovered, recoverJournal } from '../../../node/log/journal/recovery.ts';
-import { loadSnapshot } from '../../../node/log/snapshots/snapshot-reader.ts';
-import { writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
+import type { Journal } from '../../../node/storage/log/journal/journal.ts';
+import { type Recovered, recoverJournal } from '../../../node/storage/log/journal/recovery.ts';
+import { loadSnapshot } from '../../../node/storage/log/snapshots/snapshot-reader.ts';
+import { writeSnapshot } from '../../../node/storage/log/snapshots/snapshot-writer.ts';
 import {
   createSnapshotSource,
   node,

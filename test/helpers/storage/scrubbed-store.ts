@@ -1,13 +1,13 @@
 /** A store with its scrubber and a real tree, on a simulated disk that takes virtual time. */
 import assert from 'node:assert/strict';
+import { decodeTxn, encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { MetricsRegistry } from '../../../node/common/metrics/metrics.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
-import { decodeTxn, encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
-import { Scrubber } from '../../../node/replica/scrub/scrubber.ts';
-import { type OpenedStore, Store } from '../../../node/replica/store.ts';
+import { Scrubber } from '../../../node/storage/replica/scrub/scrubber.ts';
+import { type OpenedStore, Store } from '../../../node/storage/replica/store.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 import { create, header, TreeDriver } from '../tree/tree-driver.ts';
 import { SimDisk } from './sim-disk.ts';

@@ -8,7 +8,7 @@
  */
 import { deflateRawSync } from 'node:zlib';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { Disk, DiskFile, Done, OpenMode, ReadDone } from '../../../node/log/disk.ts';
+import type { Disk, DiskFile, Done, OpenMode, ReadDone } from '../../../node/storage/log/disk.ts';
 import { SimCrash, SimFile, simError } from './sim-file.ts';
 import { Inode, SECTOR_BYTES, SimDirectory } from './sim-inode.ts';
 

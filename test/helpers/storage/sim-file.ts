@@ -1,5 +1,5 @@
 /** An open file of the simulated disk. */
-import type { DiskFile, Done } from '../../../node/log/disk.ts';
+import type { DiskFile, Done } from '../../../node/storage/log/disk.ts';
 import type { Inode } from './sim-inode.ts';
 
 /** Thrown by the operation at which the machine crashed, and by all later ones. */

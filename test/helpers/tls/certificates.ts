@@ -8,7 +8,7 @@ import {
   type Role,
   UNLIMITED,
   type Validity,
-} from '../../../node/cli/certs/issue.ts';
+} from '../../../node/tools/cli/certs/issue.ts';
 import { tempDir } from '../system/temp-dir.ts';
 
 const DAY_MS = 86_400_000;

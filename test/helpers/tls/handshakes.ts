@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import type { TestContext } from 'node:test';
-import { readTls } from '../../../node/config/keys/tls-keys.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
+import { readTls } from '../../../node/common/config/keys/tls-keys.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
 import {
   type AcceptorOptions,
   type AcceptResult,
   TlsAcceptor,
-} from '../../../node/tls/acceptor.ts';
-import { loadCredentials, type TlsCredentials } from '../../../node/tls/credentials.ts';
+} from '../../../node/common/tls/acceptor.ts';
+import { loadCredentials, type TlsCredentials } from '../../../node/common/tls/credentials.ts';
 
 /** Keys without the prefix `ssl.`. */
 export type TlsKeys = Readonly<Record<string, string | undefined>>;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { createDial } from '../../../node/client/dial.ts';
-import type { Dial } from '../../../node/client/transport.ts';
-import { type ConnectOptions, connect, isError } from '../../../node/library/index.ts';
+import { type ConnectOptions, connect, isError } from '../../../node/client/library/index.ts';
+import { createDial } from '../../../node/client/session/dial.ts';
+import type { Dial } from '../../../node/client/session/transport.ts';
 import { createCertificates, EXPIRED, type TestCertificates } from './certificates.ts';
 
 const MODULE = 'org.apache.zookeeper.server.auth.DigestLoginModule required';

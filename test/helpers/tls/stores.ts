@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { subjectName } from '../../../node/common/tls/names.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import { subjectName } from '../../../node/tls/names.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 import { credentialsOf } from './handshakes.ts';
 

@@ -4,6 +4,9 @@
  */
 
 import assert from 'node:assert/strict';
+import { encodeRequest } from '../../../node/common/jute/requests.ts';
+import { decodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
@@ -11,13 +14,10 @@ import type { SessionId } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Txn, TxnHeader } from '../../../node/core/tree/txn.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { encodeRequest } from '../../../node/jute/requests.ts';
-import { decodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { LeaderService } from '../../../node/proposals/leader-service.ts';
-import { Replica } from '../../../node/replica/replica.ts';
-import { PauseMonitor } from '../../../node/runtime/pause-monitor.ts';
-import { LocalSessions } from '../../../node/sessions/local-sessions.ts';
+import { LeaderService } from '../../../node/server/proposals/leader-service.ts';
+import { PauseMonitor } from '../../../node/server/runtime/pause-monitor.ts';
+import { LocalSessions } from '../../../node/server/sessions/local-sessions.ts';
+import { Replica } from '../../../node/storage/replica/replica.ts';
 import { quietLog } from '../mqtt/mqtt.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 

@@ -6,14 +6,14 @@ import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { SERVER_SOCKET } from '../../../node/log/layout.ts';
 import {
   decodeServerMessage,
   encodeHostMessage,
   type ServerMessage,
   type ServerStateMessage,
-} from '../../../node/net/local/host-messages.ts';
-import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
+} from '../../../node/server/net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../../../node/server/net/local/local-link.ts';
+import { SERVER_SOCKET } from '../../../node/storage/log/layout.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';

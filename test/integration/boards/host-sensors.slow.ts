@@ -9,8 +9,8 @@ import {
   HostSensors,
   type HostSensorsOptions,
 } from '../../../firmware-host/host/sensors/host-sensors.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import { BoardPrograms } from '../../helpers/boards/board-programs.ts';
 import { BoardTree } from '../../helpers/boards/board-tree.ts';
 import { LinkedServer } from '../../helpers/boards/linked-server.ts';

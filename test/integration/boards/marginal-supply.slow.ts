@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import { LOG_BYTES_MIN } from '../../../node/log/snapshots/retention.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { LOG_BYTES_MIN } from '../../../node/storage/log/snapshots/retention.ts';
 import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { fileOf } from '../../helpers/commands/recover-command.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';

@@ -7,9 +7,9 @@ import fs from 'node:fs';
 import net from 'node:net';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
-import { runPower } from '../../../node/cli/power/power-command.ts';
-import { querySpare } from '../../../node/ensemble/spare-answer.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
+import { querySpare } from '../../../node/server/ensemble/spare-answer.ts';
+import { runPower } from '../../../node/tools/cli/power/power-command.ts';
 import { PlugRelay, type PlugRelayOptions } from '../../helpers/boards/plug-relay.ts';
 import {
   FAST_CLOCK,

@@ -10,9 +10,9 @@ import type {
   Contact,
   NetworkAccess,
   PowerSwitchConfig,
-} from '../../../node/config/keys/power-line.ts';
+} from '../../../node/common/config/keys/power-line.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
 import type { Timers } from '../../../node/core/clock.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
 import { type RelayUnderTest, relayContract } from '../../contract/relay-contract.ts';
 import { FakeSupervisor } from '../../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';

@@ -7,8 +7,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { detectVolatileStorage } from '../../../node/log/file-system.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { detectVolatileStorage } from '../../../node/storage/log/file-system.ts';
 import {
   FAKE_SIGNALS_ONLY,
   MountedBoard,

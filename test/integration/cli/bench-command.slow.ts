@@ -1,7 +1,7 @@
 /** Short runs of `picket bench` against a real server: results for each workload, and cleanup. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
 import { after, before, test } from 'node:test';
-import { type Client, connect, type Lock } from '../../../node/library/index.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { type Client, connect, type Lock } from '../../../node/client/library/index.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import {

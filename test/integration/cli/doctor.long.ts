@@ -16,7 +16,7 @@ import {
   namespaceFile,
   wrapInBoardNamespace,
   wrapInNewNetwork,
-} from '../../../node/lab/boards/virtual/network.ts';
+} from '../../../node/tools/lab/boards/virtual/network.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
 import { awaitFirstFinding, doctorReport } from '../../helpers/commands/doctor-command.ts';
 import { REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';

@@ -9,11 +9,11 @@ import dgram from 'node:dgram';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { encodeHistory } from '../../../node/admin/events/event-format.ts';
-import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
-import { HISTORY_FILE_NAME } from '../../../node/log/layout.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { encodeHistory } from '../../../node/server/admin/events/event-format.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { HISTORY_FILE_NAME } from '../../../node/storage/log/layout.ts';
+import type { DoctorReport } from '../../../node/tools/cli/doctor/examination.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import {

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
+import { connect } from '../../../node/client/library/index.ts';
 import type { Finding, Verdict } from '../../../node/core/boards/finding.ts';
-import { connect } from '../../../node/library/index.ts';
 import { withLogin } from '../../helpers/admin/admin-port.ts';
 import { WebUiClient } from '../../helpers/admin/web-ui.ts';
 import { asInstalled, runPicket } from '../../helpers/commands/run-picket.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import { connect } from '../../../node/library/index.ts';
+import { connect } from '../../../node/client/library/index.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';

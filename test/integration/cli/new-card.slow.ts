@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, beforeEach, describe, it } from 'node:test';
-import { shellQuote } from '../../../node/formats/shell-quote.ts';
-import { isInstalled } from '../../../node/lab/boards/commands.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { shellQuote } from '../../../node/common/formats/shell-quote.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { isInstalled } from '../../../node/tools/lab/boards/commands.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, test } from 'node:test';
-import { VersionLease } from '../../../node/cli/restart/version-lease.ts';
+import { type Client, connect } from '../../../node/client/library/index.ts';
 import { MARKER_PATH, TURN_PATH } from '../../../node/core/boards/restart-turn.ts';
-import { type Client, connect } from '../../../node/library/index.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { VersionLease } from '../../../node/tools/cli/restart/version-lease.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { type SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';

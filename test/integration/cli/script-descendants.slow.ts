@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
-import { KILL_SCRIPT } from '../../../node/cli/script/shell-scripts.js';
-import { describeTree } from '../../../node/cli/script/watchdog.ts';
-import { ProcessTree } from '../../../node/net/local/process-tree.ts';
+import { ProcessTree } from '../../../node/server/net/local/process-tree.ts';
+import { KILL_SCRIPT } from '../../../node/tools/cli/script/shell-scripts.js';
+import { describeTree } from '../../../node/tools/cli/script/watchdog.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
 

@@ -1,8 +1,8 @@
 /** Script commands whose server, the leader, falls silent. The servers have default timeouts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connect } from '../../../node/client/library/index.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { connect } from '../../../node/library/index.ts';
 import { ClientLink } from '../../helpers/clients/client-link.ts';
 import { SteeringProxy } from '../../helpers/clients/steering-proxy.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';

@@ -10,7 +10,10 @@ import { type Program, until, withTimeout } from '../../helpers/system/processes
 const WAIT_MS = 60_000;
 /** For holders that must keep the lock: with the default, a stall of 3 s can end their lease. */
 const LONG = '--session-timeout 60';
-const GUARDED_PROCESS = new URL('../../../node/cli/script/guarded-process.js', import.meta.url);
+const GUARDED_PROCESS = new URL(
+  '../../../node/tools/cli/script/guarded-process.js',
+  import.meta.url,
+);
 
 describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
   let fixture: ScriptFixture;

@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { connect } from '../../../node/library/index.ts';
+import { connect } from '../../../node/client/library/index.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, test } from 'node:test';
-import { readConfig } from '../../../node/config/load-config.ts';
-import { listExposures } from '../../../node/management/checks/exposures.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { readConfig } from '../../../node/common/config/load-config.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { listExposures } from '../../../node/tools/management/checks/exposures.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { MAIN, picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';

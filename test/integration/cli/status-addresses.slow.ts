@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
-import { queryServer } from '../../../node/ensemble/query-server.ts';
+import { queryServer } from '../../../node/server/ensemble/query-server.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';

@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
-import { type Dial, dialTcp } from '../../../node/client/transport.ts';
+import { type Dial, dialTcp } from '../../../node/client/session/transport.ts';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
-import { queryServer } from '../../../node/ensemble/query-server.ts';
+import { queryServer } from '../../../node/server/ensemble/query-server.ts';
 import { APACHE_VERSION } from '../../helpers/admin/server-view.ts';
 import { board, boardsView, ensemble, FourLetterStub } from '../../helpers/boards/board-views.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';

@@ -6,20 +6,20 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { KILL_SCRIPT, WATCHDOG_SCRIPT } from '../../../node/cli/script/shell-scripts.js';
-import { describeTree } from '../../../node/cli/script/watchdog.ts';
 import {
   KILL_SCANS_MAX,
   MARK_VARIABLE_PREFIX,
   ProcessTree,
   SHELL,
   WATCHDOG_NAME,
-} from '../../../node/net/local/process-tree.ts';
+} from '../../../node/server/net/local/process-tree.ts';
+import { KILL_SCRIPT, WATCHDOG_SCRIPT } from '../../../node/tools/cli/script/shell-scripts.js';
+import { describeTree } from '../../../node/tools/cli/script/watchdog.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-const FOLDER = path.join(REPO_DIR, 'node/cli/script');
+const FOLDER = path.join(REPO_DIR, 'node/tools/cli/script');
 const FILES = ['kill-tree.sh', 'watchdog.sh'];
 /** A child, and daemons that can be found only by their limits or only by their environment. */
 const JOBS = `sleep 120 &

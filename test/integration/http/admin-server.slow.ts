@@ -1,9 +1,9 @@
 /** The AdminServer of real servers: response contents, and the absence of secrets. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { COMMAND_NAMES } from '../../../node/admin/commands/command-site.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
+import { COMMAND_NAMES } from '../../../node/server/admin/commands/command-site.ts';
 import { ADMIN_CONFIG, awaitAdminPort, httpRequest } from '../../helpers/admin/admin-port.ts';
 import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';

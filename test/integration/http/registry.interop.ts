@@ -5,8 +5,8 @@
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import { SPRING_PAYLOAD } from '../../../node/formats/curator-instance.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { SPRING_PAYLOAD } from '../../../node/common/formats/curator-instance.ts';
 import { OWN_SERVICE, startRegistries } from '../../helpers/admin/registry.ts';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { linkCollection } from '../../helpers/commands/ansible.ts';

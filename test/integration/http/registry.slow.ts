@@ -5,12 +5,12 @@ import assert from 'node:assert/strict';
 import http from 'node:http';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { parseAcl } from '../../../node/common/formats/acl-text.ts';
+import { SPRING_PAYLOAD } from '../../../node/common/formats/curator-instance.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { parseAcl } from '../../../node/formats/acl-text.ts';
-import { SPRING_PAYLOAD } from '../../../node/formats/curator-instance.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import {

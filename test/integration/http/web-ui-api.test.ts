@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { Row } from '../../../node/admin/web-ui/api-types.ts';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import type { Row } from '../../../node/server/admin/web-ui/api-types.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { awaitAdminPort, SUPER_LOGIN, withLogin } from '../../helpers/admin/admin-port.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import {

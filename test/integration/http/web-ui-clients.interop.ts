@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
-import type { EventsResponse } from '../../../node/admin/web-ui/api-types.ts';
-import { type Client, connect } from '../../../node/library/index.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { type Client, connect } from '../../../node/client/library/index.ts';
+import type { EventsResponse } from '../../../node/server/admin/web-ui/api-types.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { awaitAdminPort, withLogin } from '../../helpers/admin/admin-port.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import {

@@ -1,7 +1,7 @@
 /** The web UI of three servers in Chromium with a phone viewport, as they fail one by one. */
 
 import assert from 'node:assert/strict';
-import { connect } from '../../../node/library/index.ts';
+import { connect } from '../../../node/client/library/index.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';

@@ -1,7 +1,7 @@
 /** The overview of three servers in Chromium, as a follower serves it. */
 import assert from 'node:assert/strict';
-import { SampleLog } from '../../../node/admin/web-ui/history/sample-log.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { SampleLog } from '../../../node/server/admin/web-ui/history/sample-log.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import { WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';

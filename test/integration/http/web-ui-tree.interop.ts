@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Browser, Locator } from 'playwright-core';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { awaitAdminPort, withLogin } from '../../helpers/admin/admin-port.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import {

@@ -1,7 +1,7 @@
 /** Runs the course scenarios on real servers. The report test covers `quorum-of-two`. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { RunRecord } from '../../../node/lab/record.ts';
+import type { RunRecord } from '../../../node/tools/lab/record.ts';
 import { runCourse } from '../../helpers/lab/lab-course.ts';
 
 /** Shortens a scenario by removing all kills except the leader's, and cutting the first wait. */

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, test } from 'node:test';
-import { listOrEmpty, statOf } from '../../../node/formats/optional-files.ts';
-import { apacheUnavailableReason } from '../../../node/lab/boards/local/apache-server.ts';
-import { boardFiles } from '../../../node/lab/boards/local/board-files.ts';
-import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { listOrEmpty, statOf } from '../../../node/common/formats/optional-files.ts';
+import { apacheUnavailableReason } from '../../../node/tools/lab/boards/local/apache-server.ts';
+import { boardFiles } from '../../../node/tools/lab/boards/local/board-files.ts';
+import { virtualUnavailableReason } from '../../../node/tools/lab/boards/virtual/requirements.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { runCourse, withVerdict } from '../../helpers/lab/lab-course.ts';
 import { defineKillTests, localSubject, type Subject } from './killed/killed-runs.ts';

@@ -1,9 +1,9 @@
 /** Filling a disk needs root, so this test fails the server's writes and mocks the free space. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runScenario } from '../../../node/lab/run/run-scenario.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { runScenario } from '../../../node/tools/lab/run/run-scenario.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
 
 test('the run aborts immediately if a server exits because the local disk is full', async (t) => {
   const ignore = (): void => undefined;

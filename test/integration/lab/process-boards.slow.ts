@@ -6,12 +6,19 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { describe, it, type TestContext } from 'node:test';
-import { encodeInitialMessage, readInitialMessage } from '../../../node/jute/initial-message.ts';
-import { type BoardsOptions, type Layout, LayoutError } from '../../../node/lab/boards/boards.ts';
-import { computeWiring } from '../../../node/lab/boards/local/wiring.ts';
-import { openBoards } from '../../../node/lab/boards/open-boards.ts';
-import { LOOPBACK, listen } from '../../../node/lab/boards/processes/loopback.ts';
-import { RelayedHardware } from '../../../node/lab/boards/processes/relayed-hardware.ts';
+import {
+  encodeInitialMessage,
+  readInitialMessage,
+} from '../../../node/common/jute/initial-message.ts';
+import {
+  type BoardsOptions,
+  type Layout,
+  LayoutError,
+} from '../../../node/tools/lab/boards/boards.ts';
+import { computeWiring } from '../../../node/tools/lab/boards/local/wiring.ts';
+import { openBoards } from '../../../node/tools/lab/boards/open-boards.ts';
+import { LOOPBACK, listen } from '../../../node/tools/lab/boards/processes/loopback.ts';
+import { RelayedHardware } from '../../../node/tools/lab/boards/processes/relayed-hardware.ts';
 import { localBoardsContract } from '../../contract/local-boards-contract.ts';
 import { runIterations } from '../../helpers/system/processes.ts';
 

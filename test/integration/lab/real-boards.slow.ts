@@ -5,22 +5,22 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { formatHostPort } from '../../../node/client/connect-string.ts';
-import { shellQuote } from '../../../node/formats/shell-quote.ts';
-import { REGISTRY_SERVICE } from '../../../node/isos/paths.ts';
+import { formatHostPort } from '../../../node/client/session/connect-string.ts';
+import { shellQuote } from '../../../node/common/formats/shell-quote.ts';
+import { REGISTRY_SERVICE } from '../../../node/server/isos/paths.ts';
 import type {
   Boards,
   InjectionHandle,
   Layout,
   OperatorPrompt,
   RealOptions,
-} from '../../../node/lab/boards/boards.ts';
-import { isInstalled } from '../../../node/lab/boards/commands.ts';
-import { openBoards } from '../../../node/lab/boards/open-boards.ts';
-import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
-import { LAB_ZNODE } from '../../../node/lab/run/lab-tree.ts';
-import { runScenario } from '../../../node/lab/run/run-scenario.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+} from '../../../node/tools/lab/boards/boards.ts';
+import { isInstalled } from '../../../node/tools/lab/boards/commands.ts';
+import { openBoards } from '../../../node/tools/lab/boards/open-boards.ts';
+import { Guarantee } from '../../../node/tools/lab/guarantees/catalog.ts';
+import { LAB_ZNODE } from '../../../node/tools/lab/run/lab-tree.ts';
+import { runScenario } from '../../../node/tools/lab/run/run-scenario.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
 import { boardsContract } from '../../contract/boards-contract.ts';
 import {
   awaitLeader,

@@ -1,13 +1,13 @@
 /** Tests real boards that differ from the scenario's layout. Processes emulate the boards. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { BoardSpec } from '../../../node/lab/boards/boards.ts';
-import { openBoards } from '../../../node/lab/boards/open-boards.ts';
-import type { RunListener, RunRecord } from '../../../node/lab/record.ts';
-import { addressOf, LAB_ZNODE } from '../../../node/lab/run/lab-tree.ts';
-import { findIncompatibility } from '../../../node/lab/run/real-compatibility.ts';
-import { runScenario } from '../../../node/lab/run/run-scenario.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+import type { BoardSpec } from '../../../node/tools/lab/boards/boards.ts';
+import { openBoards } from '../../../node/tools/lab/boards/open-boards.ts';
+import type { RunListener, RunRecord } from '../../../node/tools/lab/record.ts';
+import { addressOf, LAB_ZNODE } from '../../../node/tools/lab/run/lab-tree.ts';
+import { findIncompatibility } from '../../../node/tools/lab/run/real-compatibility.ts';
+import { runScenario } from '../../../node/tools/lab/run/run-scenario.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
 import { sendFourLetterWord, WAIT_MS } from '../../helpers/lab/lab-boards.ts';
 import { until } from '../../helpers/system/processes.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
-import { renderHtmlReport } from '../../../node/lab/report/html-report.ts';
+import { renderHtmlReport } from '../../../node/tools/lab/report/html-report.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import { fullRunTest, interopTest } from '../../helpers/interop/harness.ts';
 import { runCourse } from '../../helpers/lab/lab-course.ts';

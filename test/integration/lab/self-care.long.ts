@@ -1,7 +1,7 @@
 /** The scenarios for data repair and automatic voters: as bundled, without their keys, and harder. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventsOf } from '../../../node/lab/report/spans.ts';
+import { eventsOf } from '../../../node/tools/lab/report/spans.ts';
 import { runCourse, withVerdict } from '../../helpers/lab/lab-course.ts';
 
 const REPAIRED = 'damaged data is repaired within 10s';

@@ -1,7 +1,7 @@
 /** Shortened runs of the scenarios for data repair and automatic voters. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventsOf } from '../../../node/lab/report/spans.ts';
+import { eventsOf } from '../../../node/tools/lab/report/spans.ts';
 import { runCourse, withVerdict } from '../../helpers/lab/lab-course.ts';
 
 test('three boards repair their data in turn, and the report gives the reasons', async () => {

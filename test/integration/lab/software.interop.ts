@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { queryElections } from '../../../node/ensemble/query-elections.ts';
-import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
-import { openBoards } from '../../../node/lab/boards/open-boards.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+import { queryElections } from '../../../node/server/ensemble/query-elections.ts';
+import { PICKET_MAIN } from '../../../node/tools/lab/boards/commands.ts';
+import { openBoards } from '../../../node/tools/lab/boards/open-boards.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import {
   awaitLeader,

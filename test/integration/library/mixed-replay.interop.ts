@@ -1,8 +1,8 @@
 /** Interrupted writes during a rolling upgrade from the last release that cannot replay them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connect } from '../../../node/client/library/index.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { connect } from '../../../node/library/index.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { ClientLink } from '../../helpers/clients/client-link.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
-import type { TestEnsemble } from '../../../node/testing/testing-api.ts';
+import type { TestEnsemble } from '../../../node/client/testing/testing-api.ts';
 import { importLibrary, importTesting } from '../../helpers/clients/package-exports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';

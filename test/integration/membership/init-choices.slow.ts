@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
 import { rootCertificates } from 'node:tls';
-import { readJaasFile } from '../../../node/config/jaas.ts';
-import { connect } from '../../../node/library/index.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { connect } from '../../../node/client/library/index.ts';
+import { readJaasFile } from '../../../node/common/config/jaas.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import {
   awaitStatus,
   diagnose,

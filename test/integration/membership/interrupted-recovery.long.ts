@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { inspectDataDirs } from '../../../node/log/data-dir.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { readPicketData } from '../../../node/offline/picket-data.ts';
-import { listDataFiles } from '../../../node/offline/set-aside.ts';
-import { readJournalId } from '../../../node/replica/ensemble-file.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { inspectDataDirs } from '../../../node/storage/log/data-dir.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { readPicketData } from '../../../node/storage/offline/picket-data.ts';
+import { listDataFiles } from '../../../node/storage/offline/set-aside.ts';
+import { readJournalId } from '../../../node/storage/replica/ensemble-file.ts';
 import {
   fileOf,
   killAll,

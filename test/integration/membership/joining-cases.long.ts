@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { assertExit, killedAt } from '../../helpers/commands/recover-command.ts';
 import { form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';

@@ -1,7 +1,7 @@
 /** Names, firewalls and cloned cards for `picket join` and `leave`, in network namespaces. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { LateBoard, namespacesSkipReason } from '../../helpers/net/late-boards.ts';

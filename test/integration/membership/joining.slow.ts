@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import { afterEach, test } from 'node:test';
-import { detectVolatileStorage } from '../../../node/log/file-system.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { detectVolatileStorage } from '../../../node/storage/log/file-system.ts';
 import { threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll } from '../../helpers/system/processes.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
-import { connect } from '../../../node/library/index.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { connect } from '../../../node/client/library/index.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import {

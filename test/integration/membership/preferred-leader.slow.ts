@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import process from 'node:process';
 import { afterEach, test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
 import { type SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll } from '../../helpers/system/processes.ts';

@@ -9,10 +9,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { after, before, describe, it } from 'node:test';
-import { type PowerCliAction, runPower } from '../../../node/cli/power/power-command.ts';
-import type { Client, Lock, Reconfiguration } from '../../../node/library/index.ts';
-import { connect, isError } from '../../../node/library/index.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import type { Client, Lock, Reconfiguration } from '../../../node/client/library/index.ts';
+import { connect, isError } from '../../../node/client/library/index.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { type PowerCliAction, runPower } from '../../../node/tools/cli/power/power-command.ts';
 import {
   awaitAdminPort,
   httpRequest,

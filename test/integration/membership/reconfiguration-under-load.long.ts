@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import { connect } from '../../../node/library/index.ts';
+import { connect } from '../../../node/client/library/index.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { hostPort, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { awaitStatus, SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { LateBoard, namespacesSkipReason } from '../../helpers/net/late-boards.ts';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { shellQuote } from '../../../node/formats/shell-quote.ts';
-import { isInstalled } from '../../../node/lab/boards/commands.ts';
-import { readPicketData } from '../../../node/offline/picket-data.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { shellQuote } from '../../../node/common/formats/shell-quote.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { readPicketData } from '../../../node/storage/offline/picket-data.ts';
+import { isInstalled } from '../../../node/tools/lab/boards/commands.ts';
 import {
   assertExit,
   awaitBoards,

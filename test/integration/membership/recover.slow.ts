@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import {
   assertExit,
   awaitBoards,

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { sendFourLetterWord } from '../../../node/client/four-letter-word.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { sendFourLetterWord } from '../../../node/client/session/four-letter-word.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { awaitFirstFinding } from '../../helpers/commands/doctor-command.ts';
 import {
   assertExit,

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
-import type { MqttBridge } from '../../../node/mqtt/bridge.ts';
+import type { MqttBridge } from '../../../node/server/mqtt/bridge.ts';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
 import { FakeTree, type Listener, type TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import {

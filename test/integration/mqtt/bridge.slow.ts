@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, beforeEach, describe, test } from 'node:test';
 import mqtt from 'mqtt';
-import { MqttBridge } from '../../../node/mqtt/bridge.ts';
+import { MqttBridge } from '../../../node/server/mqtt/bridge.ts';
 import { FakeTree, quietLog, readRetained, TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import {
   assertAscending,

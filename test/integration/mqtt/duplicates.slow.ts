@@ -1,15 +1,15 @@
 /** Runs the deduplication rule exactly as the manual of 0.3.0 prints it. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { createRequest } from '../../../node/client/create-request.ts';
+import { createRequest } from '../../../node/client/session/create-request.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { ChangeNumbering } from '../../../node/mqtt/peer-bridge.ts';
-import { Replica } from '../../../node/replica/replica.ts';
+import { ChangeNumbering } from '../../../node/server/mqtt/peer-bridge.ts';
+import { Replica } from '../../../node/storage/replica/replica.ts';
 import { FakeTree, type ReceivedEvent } from '../../helpers/mqtt/mqtt.ts';
 import {
   awaitCursor,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { freeBasePort } from '../../helpers/commands/up.ts';

@@ -1,7 +1,7 @@
 /** Bridges whose broker is replaced. A proxy is the floating address; failover.long.ts times it. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { FAST_FAILOVER_LIMITS } from '../../../node/mqtt/limits.ts';
+import { FAST_FAILOVER_LIMITS } from '../../../node/server/mqtt/limits.ts';
 import { board, ensemble, UNKNOWN_BOARD } from '../../helpers/boards/board-views.ts';
 import { FakeTree, type TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import {

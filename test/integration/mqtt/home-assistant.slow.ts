@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { EnsembleView } from '../../../node/core/boards/board-report.ts';
-import type { MqttBridge, MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import { encodeCursor, takeOverCursor } from '../../../node/mqtt/envelope.ts';
-import { deviceMessages } from '../../../node/mqtt/home-assistant/devices.ts';
+import type { MqttBridge, MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import { encodeCursor, takeOverCursor } from '../../../node/server/mqtt/envelope.ts';
+import { deviceMessages } from '../../../node/server/mqtt/home-assistant/devices.ts';
 import { board, ensemble, UNKNOWN_BOARD } from '../../helpers/boards/board-views.ts';
 import { FakeTree, readRetained, retain } from '../../helpers/mqtt/mqtt.ts';
 import {

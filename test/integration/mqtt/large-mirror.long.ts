@@ -1,7 +1,7 @@
 /** A subscriber that starts on a large tree under load, at a Mosquitto with its default limits. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { createRequest } from '../../../node/client/create-request.ts';
+import { createRequest } from '../../../node/client/session/create-request.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';

@@ -1,6 +1,6 @@
 /** Lock topics and roles with real servers, Mosquitto, the library and kazoo. */
 import assert from 'node:assert/strict';
-import { connect } from '../../../node/library/index.ts';
+import { connect } from '../../../node/client/library/index.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { KAZOO_ENV } from '../../helpers/apache/versions.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';

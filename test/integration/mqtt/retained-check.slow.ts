@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
-import type { MqttBridge } from '../../../node/mqtt/bridge.ts';
+import type { MqttBridge } from '../../../node/server/mqtt/bridge.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { rateLimit } from '../../helpers/mqtt/forgetful-broker.ts';

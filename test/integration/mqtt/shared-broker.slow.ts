@@ -1,7 +1,7 @@
 /** Several ensembles, and other programs, on one mosquitto. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { FakeTree, mosquittoSkipReason, readRetained, retain } from '../../helpers/mqtt/mqtt.ts';
 import {

@@ -1,7 +1,7 @@
 /** The log, `picket status` and the metrics show why the MQTT bridge does not publish. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import type { MqttBridge } from '../../../node/mqtt/bridge.ts';
+import type { MqttBridge } from '../../../node/server/mqtt/bridge.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { FakeTree } from '../../helpers/mqtt/mqtt.ts';
 import {

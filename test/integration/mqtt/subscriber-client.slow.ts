@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { connect, type IClientOptions } from 'mqtt';
-import { followTree } from '../../../node/mqtt/subscriber/mqtt.ts';
+import { followTree } from '../../../node/server/mqtt/subscriber/mqtt.ts';
 import { TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { until } from '../../helpers/system/processes.ts';
 

@@ -1,9 +1,9 @@
 /** The link uses MQTT 5 where the broker has it, and otherwise 3.1.1. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import type { MessageProperties } from '../../../node/mqtt/broker-link.ts';
-import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
-import { MqttLink } from '../../../node/mqtt/link.ts';
+import type { MessageProperties } from '../../../node/server/mqtt/broker-link.ts';
+import { BRIDGE_LIMITS } from '../../../node/server/mqtt/limits.ts';
+import { MqttLink } from '../../../node/server/mqtt/link.ts';
 import { WITHOUT_MQTT_5 } from '../../helpers/mqtt/broker-proxy.ts';
 import { mosquittoSkipReason, retain } from '../../helpers/mqtt/mqtt.ts';
 import {

@@ -1,6 +1,6 @@
 /** Every command that contacts servers, with one and with two unplugged boards, and without DNS. */
 import { test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { dropIncoming, skipWithoutHomeNetwork as skip } from '../../helpers/net/home-network.ts';
 import { ALL_NAMES, formHomeEnsemble } from './home-ensemble.ts';

@@ -21,7 +21,7 @@ const SOURCE = new URL('../../../node/', import.meta.url).href;
 const CLIENT = `
   import readline from 'node:readline';
   import { connect } from '${SOURCE}exports/index.js';
-  import * as resolver from '${SOURCE}names/resolver.js';
+  import * as resolver from '${SOURCE}common/names/resolver.js';
   const clients = await Promise.all(${JSON.stringify(NAMES)}.map((name) => connect(name)));
   for await (const line of readline.createInterface(process.stdin)) {
     const [call, name] = line.split(' ');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { test } from 'node:test';
-import { connect } from '../../../node/library/index.ts';
+import { connect } from '../../../node/client/library/index.ts';
 import { ClientLink } from '../../helpers/clients/client-link.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { eventually } from '../../helpers/system/processes.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
-import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
+import type { DoctorReport } from '../../../node/tools/cli/doctor/examination.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { createHomeNetwork, startDns } from '../../helpers/net/home-network.ts';

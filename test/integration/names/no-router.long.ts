@@ -1,8 +1,8 @@
 /** Three boards whose router fails them: no DHCP after a blackout, and DNS that only gives errors. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import type { DoctorReport } from '../../../node/tools/cli/doctor/examination.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { NETWORK_MANAGER, softwareMissing } from '../../helpers/interop/software.ts';
 import { skipWithoutHomeNetwork, startFailingDns } from '../../helpers/net/home-network.ts';

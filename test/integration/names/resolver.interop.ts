@@ -12,7 +12,7 @@ import {
 import type { LateBoard } from '../../helpers/net/late-boards.ts';
 import { until } from '../../helpers/system/processes.ts';
 
-const NAMES = new URL('../../../node/names/', import.meta.url).href;
+const NAMES = new URL('../../../node/common/names/', import.meta.url).href;
 /** For each line of input, looks up all its names, and prints the first result. */
 const PROGRAM = `
   import readline from 'node:readline';

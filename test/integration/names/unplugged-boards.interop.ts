@@ -1,7 +1,7 @@
 /** Commands and clients with `.local` names, while two boards and the DNS server are unplugged. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import {
   dropIncoming,

@@ -1,6 +1,6 @@
 /** `doctor` names a rename and stale entries in /etc/hosts, and its remedies work as printed. */
 import { test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { skipWithoutHomeNetwork as skip } from '../../helpers/net/home-network.ts';
 import { formThreeBoards, moveAll } from './moving-boards.ts';
 

@@ -1,7 +1,7 @@
 /** More ways to lose a name or an address than wrong-address.interop.ts has time for. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { skipWithoutHomeNetwork as skip } from '../../helpers/net/home-network.ts';
 import { AVAHI, LateBoard } from '../../helpers/net/late-boards.ts';
 import { formThreeBoards, moveAll } from './moving-boards.ts';

@@ -1,9 +1,9 @@
 /** Operations on an ensemble with `picket.repair` and `picket.voters`. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { REPAIRS_MAX, TOO_MANY_REPAIRS } from '../../../node/log/damaged-files.ts';
-import { BOOTSTRAP_MARKER } from '../../../node/log/layout.ts';
+import { REPAIRS_MAX, TOO_MANY_REPAIRS } from '../../../node/storage/log/damaged-files.ts';
+import { BOOTSTRAP_MARKER } from '../../../node/storage/log/layout.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Board } from './board.ts';
 import { awaitStatus } from './checks.ts';
 import { damagePart, isIntact, type Part, partsOf } from './damage.ts';

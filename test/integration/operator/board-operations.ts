@@ -1,5 +1,5 @@
 /** Operations on single boards, their files and their keys. Faults stay until a repair. */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { type Board, PORTS } from './board.ts';
 import { awaitStatus, checkTolerance } from './checks.ts';
 import { bringIntoService, runAsAdvised } from './remedies.ts';

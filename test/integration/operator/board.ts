@@ -4,23 +4,27 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
-import { queryServer } from '../../../node/ensemble/query-server.ts';
-import type { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
-import { type Command, programFile, shellCommand } from '../../../node/lab/boards/commands.ts';
-import { type BoardFiles, boardFiles } from '../../../node/lab/boards/local/board-files.ts';
-import { makeSensors } from '../../../node/lab/boards/local/sensors.ts';
-import { ServerService } from '../../../node/lab/boards/local/server-service.ts';
-import { type PreloadSetup, SETUP_ENV } from '../../../node/lab/boards/preload/messages.ts';
+import type { BrdsResponse } from '../../../node/server/admin/words/boards.ts';
+import { queryServer } from '../../../node/server/ensemble/query-server.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import type { GuardedRun } from '../../../node/tools/lab/boards/cleanup/guarded-run.ts';
+import {
+  type Command,
+  programFile,
+  shellCommand,
+} from '../../../node/tools/lab/boards/commands.ts';
+import { type BoardFiles, boardFiles } from '../../../node/tools/lab/boards/local/board-files.ts';
+import { makeSensors } from '../../../node/tools/lab/boards/local/sensors.ts';
+import { ServerService } from '../../../node/tools/lab/boards/local/server-service.ts';
+import { type PreloadSetup, SETUP_ENV } from '../../../node/tools/lab/boards/preload/messages.ts';
 import {
   addressOf,
   setCable,
   wrapInBoardNamespace,
-} from '../../../node/lab/boards/virtual/network.ts';
-import { waitForExit } from '../../../node/lab/boards/wait-for-exit.ts';
-import { digestUser } from '../../../node/lab/clients/identity.ts';
-import { SUPER_DIGEST } from '../../../node/management/board/local-board.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+} from '../../../node/tools/lab/boards/virtual/network.ts';
+import { waitForExit } from '../../../node/tools/lab/boards/wait-for-exit.ts';
+import { digestUser } from '../../../node/tools/lab/clients/identity.ts';
+import { SUPER_DIGEST } from '../../../node/tools/management/board/local-board.ts';
 
 export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
 export const SESSION_TIMEOUT_MS = 3000;

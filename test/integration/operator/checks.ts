@@ -1,9 +1,9 @@
 /** The checks between steps and at the end of a run. */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { checkJournalsAgree } from '../../../node/lab/checkers/journals.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { readHistory } from '../../../node/offline/picket-data.ts';
+import { readHistory } from '../../../node/storage/offline/picket-data.ts';
+import { checkJournalsAgree } from '../../../node/tools/lab/checkers/journals.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Board } from './board.ts';
 import { bringIntoService } from './remedies.ts';
 import { awaitRoles } from './roles.ts';

@@ -3,9 +3,9 @@
  * their own board, and start afresh after an error, so they also write to any second ensemble.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { type Client, connect, isError, type Lock } from '../../../node/client/library/index.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { type Client, connect, isError, type Lock } from '../../../node/library/index.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { checkHolds } from '../library/recipes/checkers.ts';
 import type { Hold } from '../library/recipes/history.ts';
 import { type Board, PORTS, SESSION_TIMEOUT_MS } from './board.ts';

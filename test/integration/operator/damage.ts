@@ -1,13 +1,13 @@
 /** Damages a board's files in place, as a failing SD card does, and checks whether they are intact. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { END_MARK_NAME } from '../../../node/log/journal/end-mark.ts';
-import { readSegments } from '../../../node/log/journal/journal-files.ts';
-import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../../../node/log/layout.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { snapshotZxid } from '../../../node/log/snapshots/snapshot-format.ts';
-import { readHistory, unlessUnreadable } from '../../../node/offline/picket-data.ts';
+import { END_MARK_NAME } from '../../../node/storage/log/journal/end-mark.ts';
+import { readSegments } from '../../../node/storage/log/journal/journal-files.ts';
+import { scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../../node/storage/log/layout.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { snapshotZxid } from '../../../node/storage/log/snapshots/snapshot-format.ts';
+import { readHistory, unlessUnreadable } from '../../../node/storage/offline/picket-data.ts';
 import type { Board } from './board.ts';
 
 /** A recent record, the header of the oldest segment, or every snapshot. */

@@ -1,6 +1,6 @@
 /** Backup, restore, recovery from a lost majority, and the return of the lost boards. */
 import { epochOf } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Board } from './board.ts';
 import { spareBoards } from './board-operations.ts';
 import { awaitStatus } from './checks.ts';

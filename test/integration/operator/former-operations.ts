@@ -1,5 +1,5 @@
 /** Boards that could serve apart from their ensemble: an old image, a second `init`, a `leave`. */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Board } from './board.ts';
 import { awaitStatus } from './checks.ts';
 import { outsiders } from './member-operations.ts';

@@ -1,6 +1,6 @@
 /** `npm run suite -- operator`: runs the random operator. README.md lists the options. */
 import { parseArgs } from 'node:util';
-import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { virtualUnavailableReason } from '../../../node/tools/lab/boards/virtual/requirements.ts';
 import { seedOfCommit } from '../../helpers/runner/seeds.ts';
 import { KINDS, kindOf, MODES } from './steps.ts';
 import { describeFailure, runTrial, STEPS_PER_SEED, shrink, type Trial } from './trial.ts';

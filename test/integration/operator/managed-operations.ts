@@ -1,5 +1,5 @@
 /** `picket restore` and `picket recover` with `--manage-services`, while the clients go on. */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Board, CommandResult } from './board.ts';
 import { spareBoards } from './board-operations.ts';
 import { loseOthers, recoveries } from './data-operations.ts';

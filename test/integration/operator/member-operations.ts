@@ -1,6 +1,7 @@
 /** Changes of members, roles and addresses. A `stale` change leaves the boards' files outdated. */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Board, CommandResult } from './board.ts';
 import { reconnect, repairAll, restartBoard } from './board-operations.ts';
 import { withClient } from './clients.ts';

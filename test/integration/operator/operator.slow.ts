@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { virtualUnavailableReason } from '../../../node/tools/lab/boards/virtual/requirements.ts';
 import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { describeFailure, runTrial } from './trial.ts';
 

@@ -1,6 +1,7 @@
 /** Reads the messages of servers and commands, and does what they recommend. */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { TOO_MANY_REPAIRS } from '../../../node/log/damaged-files.ts';
+
+import { TOO_MANY_REPAIRS } from '../../../node/storage/log/damaged-files.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { asInstalled } from '../../helpers/commands/run-picket.ts';
 import type { Board, CommandResult } from './board.ts';
 import { completeJoin, JOIN_OBSTACLE } from './setup-commands.ts';

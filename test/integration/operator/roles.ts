@@ -1,5 +1,5 @@
 /** Checks the changes that `picket.voters` makes, and keeps the operator informed of them. */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { linesOf, type Members, type Site, votersOf } from './site.ts';
 
 /** Longer than a restart, so that most steps start and end with the same roles. */

@@ -3,11 +3,11 @@ import type { TextPatch } from '../../sim/bugs/patch.ts';
 
 export const BUGS: Readonly<Record<string, readonly TextPatch[]>> = {
   'empty-file-runs-standalone': [
-    ['replica/start-decision', 'if (dynamicConfigFile === undefined ||', 'if (true ||'],
+    ['storage/replica/start-decision', 'if (dynamicConfigFile === undefined ||', 'if (true ||'],
   ],
   'restore-reuses-epochs': [
     [
-      'cli/backup/restored-state',
+      'tools/cli/backup/restored-state',
       'skipEpochs(Math.max(backup.epoch, former.epoch))',
       'backup.epoch',
     ],
@@ -20,9 +20,9 @@ export const BUGS: Readonly<Record<string, readonly TextPatch[]>> = {
     ],
   ],
   'stored-address-is-kept': [
-    ['runtime/moved-servers', 'if (line === undefined ||', 'if (true ||'],
+    ['server/runtime/moved-servers', 'if (line === undefined ||', 'if (true ||'],
     [
-      'management/members/change-plan',
+      'tools/management/members/change-plan',
       'return planNewLine(current, online, joining);',
       'return [remove(current, leaving), add(remove(current, leaving).members, joining)];',
     ],

@@ -2,10 +2,10 @@
 import type { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { connect, isError } from '../../../node/client/library/index.ts';
 import { isServingRole } from '../../../node/core/boards/board-report.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { connect, isError } from '../../../node/library/index.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { type Board, type CommandResult, PORTS, SESSION_TIMEOUT_MS } from './board.ts';
 import { choice, expectSuccess, type Operation, type Site } from './site.ts';
 

@@ -1,6 +1,6 @@
 /** Operations with `picket init`, `invite`, `join` and `leave`, which edit the files themselves. */
 
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { SHORT_DELAYS } from './automatic-operations.ts';
 import type { Board } from './board.ts';
 import { repairAll, takeKeyStep } from './board-operations.ts';

@@ -1,7 +1,7 @@
 /** The boards and clients of one run, and what the operator knows about them. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { Board, type BoardEnvironment, type CommandResult, PORTS } from './board.ts';
 import { Clients, type Write } from './clients.ts';
 

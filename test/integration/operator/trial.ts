@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
-import { wrapInNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
+import { wrapInNewNetwork } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { BOARD_COUNT } from './site.ts';
 import type { Mode } from './steps.ts';
 

@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { describe, it } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';

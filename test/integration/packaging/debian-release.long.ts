@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { ARCH_NAMES } from '../../../deploy/debian/architectures.ts';
 import { makePackage } from '../../../deploy/debian/make-package.ts';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { run } from '../../helpers/system/processes.ts';

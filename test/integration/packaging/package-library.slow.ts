@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { connect } from '../../../node/library/index.ts';
+import { connect } from '../../../node/client/library/index.ts';
 import { TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { settingsOf } from '../../helpers/repository/page-settings.ts';
 import {
@@ -30,7 +30,7 @@ const PROGRAMS = ['README.md', 'docs/use/library.md'].flatMap((page) =>
 );
 /** The folders of `node` that a client needs, and the parts of `core` that only a server does. */
 const CLIENT_SOURCE =
-  /^node\/(?:(?:library|client|names|jute|formats|core)\/|tls\/(?:explain|names|der))/;
+  /^node\/(core|client\/(library|session)|common\/(names|jute|formats|tls\/(explain|names|der)))/;
 const SERVER_SOURCE = /zab|data-tree|prepare|\btable/;
 /** A client parses the config znode with the same functions as a server. */
 const CONFIG_PARSER =
@@ -129,7 +129,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
   test('contains no server code and no other package', () => {
     const bundle = fs.readFileSync(path.join(installed, 'dist/node/exports/index.js'), 'utf8');
     const sources: string[] = bundle.match(/(?<=^\/\/ )\S+\.[cm]?[jt]s$/gm) ?? [];
-    assert.ok(sources.includes('node/library/client.ts'));
+    assert.ok(sources.includes('node/client/library/client.ts'));
     const others = sources.filter((it) => !CLIENT_SOURCE.test(it) || SERVER_SOURCE.test(it));
     assert.deepEqual(
       others.filter((it) => !CONFIG_PARSER.test(it)),

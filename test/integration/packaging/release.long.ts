@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { isUtf8 } from 'node:buffer';
 import fs from 'node:fs';
 import path from 'node:path';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { ACTIONLINT } from '../../helpers/interop/software.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';

@@ -8,8 +8,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { checkConfig, formatFinding, listFindings } from '../../../node/cli/check/check-command.ts';
-import type { NameResolver } from '../../../node/net/names.ts';
+import type { NameResolver } from '../../../node/server/net/names.ts';
+import {
+  checkConfig,
+  formatFinding,
+  listFindings,
+} from '../../../node/tools/cli/check/check-command.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';

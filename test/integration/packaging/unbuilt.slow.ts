@@ -93,14 +93,14 @@ test('npm start installs and builds; the program is rebuilt only when its source
     const program = new Program(process.execPath, ['scripts/build.js', 'program'], { cwd: clone });
     return [(await program.exited).code, program.output];
   };
-  const main = path.join(clone, 'node/cli/main.ts');
+  const main = path.join(clone, 'node/tools/cli/main.ts');
   fs.utimesSync(main, 0, 0);
   assert.deepEqual(await build(), [0, '']);
 
   fs.appendFileSync(main, 'not TypeScript at all');
   const [code, output] = await build();
   assert.equal(code, 1);
-  assert.match(output, /^Building the program \(sources changed\)[\s\S]*node\/cli\/main\.ts:\d+/);
+  assert.match(output, /^Building the program \(sources changed\)[\s\S]*tools\/cli\/main\.ts:\d+/);
   // The previous build is still complete.
   await run(process.execPath, ['deploy/bin/picket.js', 'lab', 'list'], { cwd: clone });
   assert.ok(fs.existsSync(path.join(clone, 'dist/node/log/lock/heartbeat-worker.js')));

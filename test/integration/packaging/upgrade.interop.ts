@@ -1,8 +1,8 @@
 /** A rolling upgrade from each release and a rolling rollback to it, while clients write. */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import type { RunRecord } from '../../../node/lab/record.ts';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import type { RunRecord } from '../../../node/tools/lab/record.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import {
   buildReleased,

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasCode } from '../../../node/client/client-error.ts';
+import { hasCode } from '../../../node/client/session/client-error.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { encodeInitialMessage } from '../../../node/common/jute/initial-message.ts';
+import { encodeNotification } from '../../../node/common/jute/notification.ts';
 import { type Notification, PeerState } from '../../../node/core/zab/election/vote.ts';
-import { encodeInitialMessage } from '../../../node/jute/initial-message.ts';
-import { encodeNotification } from '../../../node/jute/notification.ts';
-import { ElectionPort } from '../../../node/net/peer/election-port.ts';
-import { systemNetwork } from '../../../node/net/system-network.ts';
+import { ElectionPort } from '../../../node/server/net/peer/election-port.ts';
+import { systemNetwork } from '../../../node/server/net/system-network.ts';
 import { framed, RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../helpers/system/processes.ts';

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
+import { encodeInitialMessage } from '../../../node/common/jute/initial-message.ts';
+import { decodeNotification, encodeNotification } from '../../../node/common/jute/notification.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import { type Notification, PeerState } from '../../../node/core/zab/election/vote.ts';
-import { encodeInitialMessage } from '../../../node/jute/initial-message.ts';
-import { decodeNotification, encodeNotification } from '../../../node/jute/notification.ts';
-import { ElectionPort } from '../../../node/net/peer/election-port.ts';
-import type { NetAddress } from '../../../node/net/sockets.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
+import { ElectionPort } from '../../../node/server/net/peer/election-port.ts';
+import type { NetAddress } from '../../../node/server/net/sockets.ts';
 import { framed, RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually, runIterations } from '../../helpers/system/processes.ts';

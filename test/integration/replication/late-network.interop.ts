@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { apacheClassPath, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
 import { hostLines, LateBoard, namespacesSkipReason } from '../../helpers/net/late-boards.ts';
 import { awaitExit } from '../../helpers/servers/server-home.ts';

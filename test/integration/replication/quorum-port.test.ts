@@ -1,15 +1,15 @@
 /** Quorum ports on real sockets: ordering, snapshot streaming, limits and behavior after close. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
+import { encodeMessage } from '../../../node/common/jute/quorum-packet.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { InvariantError } from '../../../node/core/invariant.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { QuorumPort, type QuorumPortOptions } from '../../../node/net/peer/quorum-port.ts';
-import type { NetAddress } from '../../../node/net/sockets.ts';
+import { QuorumPort, type QuorumPortOptions } from '../../../node/server/net/peer/quorum-port.ts';
+import type { NetAddress } from '../../../node/server/net/sockets.ts';
 import {
   createSnapshotSource,
   FROM_LEADER,

@@ -1,15 +1,15 @@
 /** Sessions on an ensemble: handshake, moving between servers, closing, expiry and failover. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { decodeWatcherEvent } from '../../../node/common/jute/reply-decoder.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { sessionPassword } from '../../../node/core/tree/sessions/session-password.ts';
 import { WatchEventType } from '../../../node/core/tree/watches/watches.ts';
-import { decodeWatcherEvent } from '../../../node/jute/reply-decoder.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { type Credentials, WireClient, type WireReply } from '../../helpers/clients/wire-client.ts';
 import { awaitEqualZxids, awaitLeader } from '../../helpers/servers/ensemble.ts';

@@ -1,7 +1,7 @@
 /** Ensembles of all common sizes, with and without observers, as real processes on loopback. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasCode } from '../../../node/client/client-error.ts';
+import { hasCode } from '../../../node/client/session/client-error.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
-import type { Disk } from '../../../node/log/disk.ts';
-import { snapshotDirectoryOf } from '../../../node/log/layout.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import type { Disk } from '../../../node/storage/log/disk.ts';
+import { snapshotDirectoryOf } from '../../../node/storage/log/layout.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { LocalEnsemble, LocalServer } from '../../helpers/servers/local-ensemble.ts';
 import { STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';

@@ -5,11 +5,11 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { decodeMultiReply } from '../../../node/common/jute/reply-decoder.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import { decodeMultiReply } from '../../../node/jute/reply-decoder.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { assertEqualTrees } from '../../helpers/clients/client-tree.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, before, test } from 'node:test';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { OPEN_ACL_UNSAFE, Perms } from '../../../node/core/tree/acl/acl.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { SUPER_LOGIN, withLogin } from '../../helpers/admin/admin-port.ts';
 import { awaitAuditLine, readAuditLines } from '../../helpers/admin/audit.ts';
 import { type RegistryCaller, startRegistries } from '../../helpers/admin/registry.ts';

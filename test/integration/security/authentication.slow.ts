@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import tls from 'node:tls';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import {
   ADMIN_CONFIG,
   awaitAdminPort,

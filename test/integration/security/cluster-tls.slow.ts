@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import tls from 'node:tls';
-import { encodeInitialMessage, encodeProbe } from '../../../node/jute/initial-message.ts';
-import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { HANDSHAKES_MAX } from '../../../node/net/peer/security/pending-handshakes.ts';
-import { encodeAlert } from '../../../node/net/peer/security/refusals.ts';
+import { encodeInitialMessage, encodeProbe } from '../../../node/common/jute/initial-message.ts';
+import { encodeMessage } from '../../../node/common/jute/quorum-packet.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { HANDSHAKES_MAX } from '../../../node/server/net/peer/security/pending-handshakes.ts';
+import { encodeAlert } from '../../../node/server/net/peer/security/refusals.ts';
 import { connectClient, readTree } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';

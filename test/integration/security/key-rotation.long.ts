@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { AgentPort } from '../../../firmware-host/host/power/agent-port.ts';
 import { createCommand, outcome } from '../../../firmware-host/host/power/protocol.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
 import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
 import { ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';

@@ -5,16 +5,19 @@ import fs from 'node:fs';
 import type net from 'node:net';
 import { afterEach, before, describe, it } from 'node:test';
 import tls from 'node:tls';
-import { readClusterKey } from '../../../node/config/cluster-key.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { readClusterKey } from '../../../node/common/config/cluster-key.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { encodeInitialMessage, encodeProbe } from '../../../node/common/jute/initial-message.ts';
+import { AuthStatus, encodeAuthPacket } from '../../../node/common/jute/quorum-auth.ts';
 import { CLUSTER_TLS_STAGES } from '../../../node/core/boards/cluster-tls.ts';
-import { encodeInitialMessage, encodeProbe } from '../../../node/jute/initial-message.ts';
-import { AuthStatus, encodeAuthPacket } from '../../../node/jute/quorum-auth.ts';
-import type { Socket } from '../../../node/net/network.ts';
-import type { PeerPortName, PeerSecurity } from '../../../node/net/peer/security/peer-security.ts';
-import { HANDSHAKES_MAX } from '../../../node/net/peer/security/pending-handshakes.ts';
-import { systemNetwork } from '../../../node/net/system-network.ts';
-import { openPeerSecurity } from '../../../node/server/peer-security.ts';
+import { openPeerSecurity } from '../../../node/server/main/peer-security.ts';
+import type { Socket } from '../../../node/server/net/network.ts';
+import type {
+  PeerPortName,
+  PeerSecurity,
+} from '../../../node/server/net/peer/security/peer-security.ts';
+import { HANDSHAKES_MAX } from '../../../node/server/net/peer/security/pending-handshakes.ts';
+import { systemNetwork } from '../../../node/server/net/system-network.ts';
 import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { saslLines, secretFile, stageLines } from '../../helpers/servers/secured-ensemble.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { LoginClient } from '../../helpers/clients/login-client.ts';
 import { diagnose, SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { znodeDigest } from '../../../node/core/tree/digest/digest.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-letter.ts';
 import { connectClient, readTree } from '../../helpers/clients/client-tree.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, test } from 'node:test';
+import { encodeInitialMessage } from '../../../node/common/jute/initial-message.ts';
+import { encodeNotification } from '../../../node/common/jute/notification.ts';
+import { encodeMessage } from '../../../node/common/jute/quorum-packet.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { PeerState } from '../../../node/core/zab/election/vote.ts';
-import { encodeInitialMessage } from '../../../node/jute/initial-message.ts';
-import { encodeNotification } from '../../../node/jute/notification.ts';
-import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { framed, RawSocket } from '../../helpers/net/raw-sockets.ts';

@@ -1,7 +1,7 @@
 /** A real server whose wall clock jumps while it serves, as under NTP on a board without an RTC. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Shell } from '../../../node/cli/shell/shell.ts';
+import { Shell } from '../../../node/tools/cli/shell/shell.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 
 const LINES = [

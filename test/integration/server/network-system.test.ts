@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { systemNetwork } from '../../../node/net/system-network.ts';
+import { systemNetwork } from '../../../node/server/net/system-network.ts';
 import { datagramContract } from '../../contract/datagram-contract.ts';
 import { type NetworkUnderTest, networkContract } from '../../contract/network-contract.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';

@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, test } from 'node:test';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { SessionId } from '../../../node/core/session-id.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
 import { framed } from '../../helpers/net/raw-sockets.ts';

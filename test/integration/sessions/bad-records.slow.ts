@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { OUTCOMES } from '../../helpers/clients/bad-record-outcomes.ts';
 import {
   BadClient,

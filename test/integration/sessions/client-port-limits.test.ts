@@ -1,8 +1,8 @@
 /** Client port limits: reply size, per-client and total backlog, and connection count. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import type { ClientConnection } from '../../../node/net/client/client-connection.ts';
-import { ClientPort, type ClientPortOptions } from '../../../node/net/client/client-port.ts';
+import type { ClientConnection } from '../../../node/server/net/client/client-connection.ts';
+import { ClientPort, type ClientPortOptions } from '../../../node/server/net/client/client-port.ts';
 import { CLIENT_BOUNDS, framed, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';

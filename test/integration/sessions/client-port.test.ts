@@ -1,9 +1,9 @@
 /** The client port on real sockets: frames, four-letter words, limits and misbehaving clients. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import type { ClientConnection } from '../../../node/net/client/client-connection.ts';
-import { ClientPort, type ClientPortOptions } from '../../../node/net/client/client-port.ts';
-import { formatJavaAddress } from '../../../node/net/java-address.ts';
+import type { ClientConnection } from '../../../node/server/net/client/client-connection.ts';
+import { ClientPort, type ClientPortOptions } from '../../../node/server/net/client/client-port.ts';
+import { formatJavaAddress } from '../../../node/server/net/java-address.ts';
 import { CLIENT_BOUNDS, framed, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually, runIterations } from '../../helpers/system/processes.ts';

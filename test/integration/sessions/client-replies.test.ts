@@ -1,13 +1,13 @@
 /** A single server's replies in edge cases, checked at the wire level. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { readIds } from '../../../node/common/jute/records.ts';
+import { decodeWatcherEvent } from '../../../node/common/jute/reply-decoder.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import { readIds } from '../../../node/jute/records.ts';
-import { decodeWatcherEvent } from '../../../node/jute/reply-decoder.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 

@@ -4,16 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { hasCode } from '../../../node/client/client-error.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { hasCode } from '../../../node/client/session/client-error.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { encodeRequest } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { Perms } from '../../../node/core/tree/acl/acl.ts';
-import { encodeRequest } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import {
   LocalEnsemble,

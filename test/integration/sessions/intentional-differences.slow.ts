@@ -1,10 +1,10 @@
 /** Pins intentional differences from ZooKeeper 3.9 that the comparisons leave out. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';

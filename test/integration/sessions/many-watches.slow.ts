@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, test } from 'node:test';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { AddWatchMode } from '../../../node/core/request/requests.ts';
 import { PATH_LENGTH_MAX } from '../../../node/core/tree/path.ts';
 import { WATCH_BYTES, WATCHED_PATH_BYTES } from '../../../node/core/tree/watches/watch-budget.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';

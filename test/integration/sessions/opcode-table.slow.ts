@@ -7,6 +7,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import {
@@ -15,9 +18,6 @@ import {
   WatcherType,
 } from '../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import { encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
 import { isZooKeeper39 } from '../../helpers/apache/versions.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { after, afterEach, before, test } from 'node:test';
+import { readStrings } from '../../../node/common/jute/records.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
-import { readStrings } from '../../../node/jute/records.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
 import { framed } from '../../helpers/net/raw-sockets.ts';

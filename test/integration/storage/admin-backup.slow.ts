@@ -6,10 +6,10 @@ import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { isBackupFile, restoreBackup } from '../../../node/apache/backup-file.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { OPEN_ACL_UNSAFE, Perms } from '../../../node/core/tree/acl/acl.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
+import { isBackupFile, restoreBackup } from '../../../node/storage/apache/backup-file.ts';
 import {
   ADMIN_CONFIG,
   awaitAdminPort,

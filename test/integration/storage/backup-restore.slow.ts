@@ -6,10 +6,10 @@ import http from 'node:http';
 import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import { SERVER_SOCKET } from '../../../node/log/layout.ts';
-import { LocalLink } from '../../../node/net/local/local-link.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { LocalLink } from '../../../node/server/net/local/local-link.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { SERVER_SOCKET } from '../../../node/storage/log/layout.ts';
 import {
   ADMIN_CONFIG,
   awaitAdminPort,

@@ -8,7 +8,7 @@ import { claimPorts } from '../../helpers/net/ports.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { killAll, Program } from '../../helpers/system/processes.ts';
 
-const MODULE = new URL('../../../node/log/file-system.js', import.meta.url).href;
+const MODULE = new URL('../../../node/storage/log/file-system.js', import.meta.url).href;
 const WARNING = /journal is on Btrfs, which writes 70 to 90 kB for each flush/;
 /** Like the server's unit, it ends with a /dev that has no disks. */
 const MOUNTS = `cd "$0"

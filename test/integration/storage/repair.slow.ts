@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { readFormerData } from '../../../node/offline/former-data.ts';
-import { peekEnsembleId, peekJournalId } from '../../../node/replica/ensemble-file.ts';
-import { beginRepair, moveDamagedData } from '../../../node/replica/repair/repair-steps.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { readFormerData } from '../../../node/storage/offline/former-data.ts';
+import { peekEnsembleId, peekJournalId } from '../../../node/storage/replica/ensemble-file.ts';
+import { beginRepair, moveDamagedData } from '../../../node/storage/replica/repair/repair-steps.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import {
   assertExit,

@@ -5,7 +5,7 @@ import { execFileSync, execSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { makePrivateDirectory } from '../../../node/log/private-files.ts';
+import { makePrivateDirectory } from '../../../node/storage/log/private-files.ts';
 import { doctorReport } from '../../helpers/commands/doctor-command.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';

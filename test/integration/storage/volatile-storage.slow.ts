@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import type { CheckFinding } from '../../../node/cli/check/check-command.ts';
+import type { CheckFinding } from '../../../node/tools/cli/check/check-command.ts';
 import { mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { doctorReport } from '../../helpers/commands/doctor-command.ts';
 import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
@@ -11,7 +11,7 @@ import { claimPorts } from '../../helpers/net/ports.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
-const MODULE = new URL('../../../node/log/file-system.js', import.meta.url).href;
+const MODULE = new URL('../../../node/storage/log/file-system.js', import.meta.url).href;
 const OVERLAY = 'an overlay backed by tmpfs';
 /** `root` is mounted as overlayroot does it, and `hidden` as an initramfs or a container has it. */
 const MOUNTS = `cd "$0"

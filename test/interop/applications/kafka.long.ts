@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { SMALL_JVM } from '../../helpers/apache/apache.ts';
 import { KAFKA } from '../../helpers/apache/versions.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';

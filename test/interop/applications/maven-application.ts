@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { inspect } from 'node:util';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { RegistryCaller } from '../../helpers/admin/registry.ts';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { SteeringProxy } from '../../helpers/clients/steering-proxy.ts';

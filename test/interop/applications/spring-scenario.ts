@@ -1,8 +1,8 @@
 /** What the manual says about the Spring example, and its variant with Ribbon and Zuul. */
 import assert from 'node:assert/strict';
 import http from 'node:http';
+import { connect } from '../../../node/client/library/index.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import { connect } from '../../../node/library/index.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
 import {

@@ -1,9 +1,9 @@
 /** ZooKeeper's clients on the secure port, and stores and names compared with Java's. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
+import { formatName } from '../../../node/common/tls/names.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { JARS } from '../../../node/lab/boards/local/apache-server.ts';
-import { formatName } from '../../../node/tls/names.ts';
+import { JARS } from '../../../node/tools/lab/boards/local/apache-server.ts';
 import { apacheClassPath, SMALL_JVM } from '../../helpers/apache/apache.ts';
 import {
   interopTest,

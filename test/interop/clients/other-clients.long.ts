@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Client, connect } from '../../../node/library/index.ts';
+import { type Client, connect } from '../../../node/client/library/index.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import { interopTest, PROGRAMS_DIR } from '../../helpers/interop/harness.ts';
 import { AIOZK, GO_ROUNDS, PYTHON, RUST_ROUNDS } from '../../helpers/interop/software.ts';

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { Lock as ShownLock } from '../../../node/admin/web-ui/api-types.ts';
-import { type Client, connect, isError, type Lock } from '../../../node/library/index.ts';
+import { type Client, connect, isError, type Lock } from '../../../node/client/library/index.ts';
+import type { Lock as ShownLock } from '../../../node/server/admin/web-ui/api-types.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';
 import { WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';

@@ -1,7 +1,7 @@
 /** Three servers whose disks a test can stall, all at once. */
 import path from 'node:path';
 import { setTimeout as elapse } from 'node:timers/promises';
-import { publishCardSpeed } from '../../../node/lab/boards/speed/card-speed.ts';
+import { publishCardSpeed } from '../../../node/tools/lab/boards/speed/card-speed.ts';
 import { withEnsemble } from '../../helpers/interop/harness.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';

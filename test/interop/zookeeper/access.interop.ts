@@ -1,6 +1,6 @@
 /** The same zoo.cfg must grant the same access on ZooKeeper and on Picket. */
 import assert from 'node:assert/strict';
-import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';

@@ -7,12 +7,12 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { COMMAND_NAMES } from '../../../node/admin/commands/command-site.ts';
-import { restoreBackup } from '../../../node/apache/backup-file.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { Perms } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid } from '../../../node/core/zxid.ts';
+import { COMMAND_NAMES } from '../../../node/server/admin/commands/command-site.ts';
+import { restoreBackup } from '../../../node/storage/apache/backup-file.ts';
 import {
   ADMIN_CONFIG,
   awaitAdminPort,

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { Xid } from '../../../node/jute/xids.ts';
-import { JARS as DEBIAN_JARS } from '../../../node/lab/boards/local/apache-server.ts';
+import { JARS as DEBIAN_JARS } from '../../../node/tools/lab/boards/local/apache-server.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import { WEB_UI_CONFIG } from '../../helpers/admin/web-ui.ts';

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { MultiError, ZooKeeperError } from '../../../node/client/client-error.ts';
-import type { ZooKeeperClientOptions } from '../../../node/client/client-options.ts';
-import type { WatchEvent } from '../../../node/client/watch-registry.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import type { SessionEvent } from '../../../node/client/zookeeper-session.ts';
+import { MultiError, ZooKeeperError } from '../../../node/client/session/client-error.ts';
+import type { ZooKeeperClientOptions } from '../../../node/client/session/client-options.ts';
+import type { WatchEvent } from '../../../node/client/session/watch-registry.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import type { SessionEvent } from '../../../node/client/session/zookeeper-session.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';

@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { ApacheDataMissingError } from '../../../node/apache/errors.ts';
-import { type RestoredTree, restoreApacheTree } from '../../../node/apache/restore.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { epochOf } from '../../../node/core/zxid.ts';
+import { ApacheDataMissingError } from '../../../node/storage/apache/errors.ts';
+import { type RestoredTree, restoreApacheTree } from '../../../node/storage/apache/restore.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, type ApacheOptions } from '../../helpers/apache/apache.ts';
 import { type ClientTree, connectClient, readTree } from '../../helpers/clients/client-tree.ts';

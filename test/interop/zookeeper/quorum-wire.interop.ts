@@ -5,6 +5,19 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decodeConnectResponse, encodeConnectRequest } from '../../../node/common/jute/connect.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import {
+  decodeGetAclReply,
+  decodeGetChildrenReply,
+  decodeGetDataReply,
+  decodeReplyHeader,
+} from '../../../node/common/jute/reply-decoder.ts';
+import { encodeRequest, encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import type { SnapStreamSink } from '../../../node/common/jute/snapshot-body.ts';
+import { decodeTxn, encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
@@ -13,21 +26,8 @@ import { TreeImage } from '../../../node/core/tree/tree-image.ts';
 import { type Notification, PeerState } from '../../../node/core/zab/election/vote.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { decodeConnectResponse, encodeConnectRequest } from '../../../node/jute/connect.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import {
-  decodeGetAclReply,
-  decodeGetChildrenReply,
-  decodeGetDataReply,
-  decodeReplyHeader,
-} from '../../../node/jute/reply-decoder.ts';
-import { encodeRequest, encodeRequestFrame } from '../../../node/jute/requests.ts';
-import type { SnapStreamSink } from '../../../node/jute/snapshot-body.ts';
-import { decodeTxn, encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { ElectionPort } from '../../../node/net/peer/election-port.ts';
-import { QuorumPort } from '../../../node/net/peer/quorum-port.ts';
+import { ElectionPort } from '../../../node/server/net/peer/election-port.ts';
+import { QuorumPort } from '../../../node/server/net/peer/quorum-port.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import {

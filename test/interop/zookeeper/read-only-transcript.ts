@@ -2,15 +2,16 @@
  * Records a read-only server's responses to a raw client as text lines, so that two servers can be
  * compared. Session ids, times and zxids are normalized.
  */
+
+import type { ConnectRequest, ConnectResponse } from '../../../node/common/jute/connect.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { sessionPassword } from '../../../node/core/tree/sessions/session-password.ts';
-import type { ConnectRequest, ConnectResponse } from '../../../node/jute/connect.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { type Credentials, WireClient, type WireReply } from '../../helpers/clients/wire-client.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';

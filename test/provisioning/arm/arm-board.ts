@@ -1,7 +1,7 @@
 /** An arm64 board with 1 GB that QEMU emulates, with Debian's kernel, on the network of a lab. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { setCable } from '../../../node/lab/boards/virtual/network.ts';
+import { setCable } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
 import { runCommand } from '../../helpers/system/system-commands.ts';
 import { buildArmImage } from '../rig/card-image.ts';

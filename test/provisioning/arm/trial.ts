@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, describe, it, type TestContext } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { fourLetter, parseSrvr } from '../../helpers/admin/four-letter.ts';
 import { assertSameTrees, type ClientTree, readTree } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';

@@ -1,5 +1,5 @@
 /** Tracks which boards hold the brokers' floating address, as their kernels report it. */
-import { wrapInBoardNamespace } from '../../../node/lab/boards/virtual/network.ts';
+import { wrapInBoardNamespace } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
 import { WAIT_MS } from '../site.ts';

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { hasCode } from '../../../node/client/client-error.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { hasCode } from '../../../node/client/session/client-error.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import { type Change, followTree } from '../../../node/mqtt/subscriber/mqtt.ts';
+import { type Change, followTree } from '../../../node/server/mqtt/subscriber/mqtt.ts';
 import { readTree } from '../../helpers/clients/client-tree.ts';
 import { MOSQUITTO_SUB } from '../../helpers/interop/software.ts';
 import { Program, until } from '../../helpers/system/processes.ts';

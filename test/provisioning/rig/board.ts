@@ -6,13 +6,13 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { cutCardPower } from '../../../node/lab/boards/virtual/card.ts';
+import { cutCardPower } from '../../../node/tools/lab/boards/virtual/card.ts';
 import {
   addressOf,
   namespaceFile,
   setCable,
   wrapInBoardNamespace,
-} from '../../../node/lab/boards/virtual/network.ts';
+} from '../../../node/tools/lab/boards/virtual/network.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
 import { runCommand } from '../../helpers/system/system-commands.ts';

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { sourceDate } from '../../../deploy/debian/checkout.ts';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';

@@ -1,5 +1,5 @@
 /** Checks whether this machine can boot virtual boards. */
-import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { virtualUnavailableReason } from '../../../node/tools/lab/boards/virtual/requirements.ts';
 import { softwareMissing } from '../../helpers/interop/software.ts';
 
 /** The reason why this machine cannot run a rig, if any. */

@@ -1,7 +1,7 @@
 /** Runs a program in a network of virtual boards, and cleans up afterward. */
 import { once } from 'node:events';
-import { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
-import { wrapInNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
+import { GuardedRun } from '../../../node/tools/lab/boards/cleanup/guarded-run.ts';
+import { wrapInNewNetwork } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { removeCgroups, sweepCgroups } from './cgroups.ts';
 

@@ -1,7 +1,7 @@
 /** ssh access to the boards for tests and Ansible, with a key generated for this rig. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { addressOf } from '../../../node/lab/boards/virtual/network.ts';
+import { addressOf } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
 
 export const SUDO_PASSWORD = 'raspberry';

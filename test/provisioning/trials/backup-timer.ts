@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { listBackups, type NamedBackup } from '../../../node/cli/backup/backup-names.ts';
+import { listBackups, type NamedBackup } from '../../../node/tools/cli/backup/backup-names.ts';
 import type { ClientTree } from '../../helpers/clients/client-tree.ts';
 import { until } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';

@@ -1,7 +1,7 @@
 /** Three brokers behind a floating address: subscribers survive the loss of any board. */
 import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
-import { queryMdns } from '../../../node/names/mdns.ts';
+import { queryMdns } from '../../../node/common/names/mdns.ts';
 import { settingsOf } from '../../helpers/repository/page-settings.ts';
 import { blocksOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';

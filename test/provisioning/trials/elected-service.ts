@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { findOverlaps, type Heartbeat } from '../../../node/lab/course/elected-command.ts';
+import { findOverlaps, type Heartbeat } from '../../../node/tools/lab/course/elected-command.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';

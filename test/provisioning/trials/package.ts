@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { until } from '../../helpers/system/processes.ts';

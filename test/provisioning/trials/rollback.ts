@@ -1,7 +1,7 @@
 /** Upgrades each released package to this version and rolls back, with cluster TLS in between. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
 import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';

@@ -1,7 +1,7 @@
 /** upgrade.yml takes over checkouts of released versions that were started with zkServer.sh. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { packageVersion } from '../../../node/management/package-files.ts';
+import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { RELEASES, type Release } from '../../helpers/apache/released.ts';
 import { Load } from '../load.ts';
 import {

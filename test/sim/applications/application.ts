@@ -1,7 +1,8 @@
 /** A program that uses the library's recipes at random, and records what it sees. */
-import { delay } from '../../../node/client/environment.ts';
-import type { Cache, Client, Lock, Service, Stream } from '../../../node/library/api.ts';
-import { isError, type Outcome } from '../../../node/library/errors.ts';
+
+import type { Cache, Client, Lock, Service, Stream } from '../../../node/client/library/api.ts';
+import { isError, type Outcome } from '../../../node/client/library/errors.ts';
+import { delay } from '../../../node/client/session/environment.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';
 

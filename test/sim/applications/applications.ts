@@ -1,5 +1,5 @@
 /** The applications of a run, and the rules for their locks and for the duration of their calls. */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Agreement } from '../checkers/agreement.ts';
 import type { Checker, CheckerContext } from '../checkers/checker.ts';
 import { Application, type ApplicationEvents, type Hold, type Write } from './application.ts';

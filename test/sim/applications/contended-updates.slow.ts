@@ -1,7 +1,7 @@
 /** Programs that call `update` on one counter in a loop. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Client } from '../../../node/library/api.ts';
+import type { Client } from '../../../node/client/library/api.ts';
 import { Stage } from './stage.ts';
 
 const CONDITIONS = {

@@ -1,7 +1,7 @@
 /** What becomes of a holder's calls, and of its session, after it has lost contact. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Client, Lock } from '../../../node/library/api.ts';
+import type { Client, Lock } from '../../../node/client/library/api.ts';
 import type { ClientMachine } from '../world/client-machine.ts';
 import { Stage } from './stage.ts';
 

@@ -1,11 +1,11 @@
 /** Clients that name only the two servers of their site, and learn the three others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Dial } from '../../../node/client/transport.ts';
-import { digestUser } from '../../../node/lab/clients/identity.ts';
-import type { Client, ConnectOptions } from '../../../node/library/api.ts';
-import { LibraryClient } from '../../../node/library/client.ts';
-import { Connection } from '../../../node/library/connection.ts';
+import type { Client, ConnectOptions } from '../../../node/client/library/api.ts';
+import { LibraryClient } from '../../../node/client/library/client.ts';
+import { Connection } from '../../../node/client/library/connection.ts';
+import type { Dial } from '../../../node/client/session/transport.ts';
+import { digestUser } from '../../../node/tools/lab/clients/identity.ts';
 import { Boards } from '../boards.ts';
 import { ClientMachine } from '../world/client-machine.ts';
 import type { SimBoard } from '../world/sim-board.ts';

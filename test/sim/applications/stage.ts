@@ -1,7 +1,7 @@
 /** Runs a test's script with library clients and simulated boards, on virtual time. */
 import assert from 'node:assert/strict';
-import { delay } from '../../../node/client/environment.ts';
-import type { Client, ConnectOptions } from '../../../node/library/api.ts';
+import type { Client, ConnectOptions } from '../../../node/client/library/api.ts';
+import { delay } from '../../../node/client/session/environment.ts';
 import { Boards } from '../boards.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';

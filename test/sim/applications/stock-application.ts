@@ -1,11 +1,11 @@
 /** A program on a stock client. It contends for the applications' locks, writes and reads. */
-import { delay } from '../../../node/client/environment.ts';
+import { delay } from '../../../node/client/session/environment.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../../node/core/request/requests.ts';
 import type { SessionId } from '../../../node/core/session-id.ts';
 import { nameOf } from '../../../node/core/tree/path.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';
 import { type Reply, StockClient } from '../world/stock-client.ts';

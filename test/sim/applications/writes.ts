@@ -7,8 +7,8 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { SingleTxn, TxnHeader } from '../../../node/core/tree/txn.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import { formatZxid } from '../../../node/core/zxid.ts';
-import { decodeCached } from '../../../node/lab/checkers/attribution.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { decodeCached } from '../../../node/tools/lab/checkers/attribution.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { CHROOT, COUNTER, type Write } from './application.ts';
 
 export function checkWrites(

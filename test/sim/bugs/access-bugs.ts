@@ -27,7 +27,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   {
     name: 'ids-lost-when-resent',
     description: 'a write that is resent to the next leader loses its credentials',
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'upstream.request(session.id, item.cxid, item.opCode, item.body, item.ids);',
     to: 'upstream.request(session.id, item.cxid, item.opCode, item.body, item.ids.slice(0, 1));',
     narrow: failoverPlan,
@@ -36,7 +36,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   {
     name: 'event-for-who-may-not-read',
     description: 'a watch fires for a znode that its session may no longer read',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'if (isHidden)',
     to: 'if (false)',
     narrow: faultFreePlan,
@@ -45,7 +45,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   {
     name: 'hashes-shown-to-all',
     description: 'any client that may read a znode sees the password hashes in its ACL',
-    file: 'sessions/reads/read-request',
+    file: 'server/sessions/reads/read-request',
     from: 'isAdmin ? node.acl : maskDigest(node.acl)',
     to: 'node.acl',
     narrow: faultFreePlan,

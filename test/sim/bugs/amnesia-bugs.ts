@@ -17,7 +17,7 @@ export const AMNESIA_BUGS: readonly Bug[] = [
   {
     name: 'amnesiac-votes',
     description: 'a server with an empty SD card considers itself entitled to vote',
-    file: 'log/journal/fold',
+    file: 'storage/log/journal/fold',
     from: 'snapshots: [],\n  hasVote: false,',
     to: 'snapshots: [],\n  hasVote: true,',
     narrow: emptyCardPlan,

@@ -3,7 +3,7 @@ import { type Episode, generateApplicationPlan } from '../applications/plans.ts'
 import type { Bug } from './bug.ts';
 
 const SCRIPTED = { test: 'sim/applications/sessions.slow', seedsMax: 0 };
-const NO_REPLAY = { file: 'client/zookeeper-session', from: 'this.keepWrites();', to: ';' };
+const NO_REPLAY = { file: 'client/session/zookeeper-session', from: 'this.keepWrites();', to: ';' };
 
 export function inEpisode(episode: Episode, seedsMax: number): Pick<Bug, 'narrow' | 'seedsMax'> {
   return { narrow: ({ seed }) => generateApplicationPlan(seed, 15_000, episode), seedsMax };
@@ -13,7 +13,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'abandoned-connection-stays-open',
     description: 'a request that arrives late takes effect after newer ones, under the next leader',
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'isSinceHandshake && client.connect === null',
     to: 'false',
     ...inEpisode('lateRequests', 30),
@@ -21,7 +21,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'results-before-a-restart-assumed',
     description: 'a restarted server reports a write as not applied, because it lacks the result',
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: 'this.floorZxid <= sinceZxid',
     to: 'true',
     ...inEpisode('secondFailure', 20),
@@ -29,7 +29,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'results-in-a-snapshot-assumed',
     description: 'a server reports a write as not applied, because it came in a snapshot',
-    file: 'runtime/peer-runtime',
+    file: 'server/runtime/peer-runtime',
     from: 'this.clients.results.skipTo(this.replica.tree.lastZxid);',
     to: '',
     test: 'sim/applications/interrupted-writes.slow',
@@ -44,7 +44,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'sync-taken-for-a-fence',
     description: 'the library concludes without a write that a create never happened',
-    file: 'library/create',
+    file: 'client/library/create',
     from: 'session.lease.fence()',
     to: 'session.lease.probe()',
     extraPatch: NO_REPLAY,
@@ -53,11 +53,11 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'resumed-session-outlasts-its-timeout',
     description: 'a holder relies on a longer timeout than the next leader grants',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'storedMs !== undefined',
     to: 'false',
     extraPatch: {
-      file: 'client/server-connection',
+      file: 'client/session/server-connection',
       from: 'Math.min(response.timeoutMs, this.sessionTimeoutMsMax)',
       to: 'response.timeoutMs',
     },
@@ -66,7 +66,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'suspension-extends-a-lease',
     description: 'a holder still trusts its lock after its machine was suspended',
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: 'this.deductSuspension();',
     to: '',
     ...inEpisode('absence', 20),
@@ -74,7 +74,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'zxid-identifies-a-value',
     description: 'a watch misses the new value of a wiped server',
-    file: 'library/records',
+    file: 'client/library/records',
     from: 'isSameStat && Buffer.compare(a.data, b.data) === 0',
     to: 'a.stat.mzxid === b.stat.mzxid',
     ...SCRIPTED,
@@ -82,7 +82,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'sent-write-reported-not-done',
     description: 'a write that times out is reported as not done',
-    file: 'library/request-queue',
+    file: 'client/library/request-queue',
     from: "isSent && !isRepeatable ? 'unknown' : 'not-done'",
     to: "'not-done'",
     ...inEpisode('deadServer', 10),
@@ -90,7 +90,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'watches-end-with-their-session',
     description: 'watches, caches and registrations are not restored in a new session',
-    file: 'library/watches',
+    file: 'client/library/watches',
     from: 'void this.resync()',
     to: 'undefined',
     ...inEpisode('absence', 10),
@@ -98,7 +98,7 @@ export const APPLICATION_BUGS: readonly Bug[] = [
   {
     name: 'impatient-contender-stays',
     description: 'a contender that has given up blocks the lock',
-    file: 'library/recipes/locks',
+    file: 'client/library/recipes/locks',
     from: 'candidate = lock;',
     to: '',
     ...inEpisode('deadServer', 10),

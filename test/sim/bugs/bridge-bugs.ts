@@ -1,4 +1,4 @@
-/** Bugs in the MQTT bridge: see node/mqtt. */
+/** Bugs in the MQTT bridge: see node/server/mqtt. */
 import type { Bug } from './bug.ts';
 import { lockPlan, lossyBrokerPlan, publishingPlan, reconfiguredBridgePlan } from './narrow.ts';
 
@@ -7,7 +7,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     name: 'cursor-inside-a-multi',
     description:
       'the cursor advances in the middle of a transaction, so a successor skips the rest',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: 'ring.zxidAt(this.next) !== change.zxid',
     to: 'true',
     narrow: publishingPlan,
@@ -16,7 +16,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'followers-do-not-listen',
     description: 'only the leader buffers recent changes, so its successor has none',
-    file: 'mqtt/bridge',
+    file: 'server/mqtt/bridge',
     from: 'this.ring.push(this.trimForRing(change));',
     to: 'if (this.leadership !== undefined) this.ring.push(this.trimForRing(change));',
     narrow: publishingPlan,
@@ -25,7 +25,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'cursor-ahead-of-the-broker',
     description: 'the cursor records what was sent, not what the broker has acknowledged',
-    file: 'mqtt/publisher',
+    file: 'server/mqtt/publisher',
     from: 'zxid: this.ackedTo,\n      epoch',
     to: 'zxid: this.options.ring.lastZxid ?? this.ackedTo, epoch',
     narrow: publishingPlan,
@@ -34,7 +34,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'deleted-znode-stays-retained',
     description: 'the state of a deleted znode is published and not cleared',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: 'return this.clear(path);',
     to: "return { ...this.clear(path), payload: '{}' };",
     narrow: publishingPlan,
@@ -43,7 +43,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'leader-snapshot-not-noticed',
     description: 'the bridge does not notice the changes that a snapshot from the leader skips',
-    file: 'mqtt/bridge',
+    file: 'server/mqtt/bridge',
     from: 'this.ring.reset(zxid, lastEventZxid);',
     to: 'if (this.ring.lastZxid === undefined) this.ring.reset(zxid, lastEventZxid);',
     narrow: (plan) => ({ ...publishingPlan(plan), historyEntriesMax: 5 }),
@@ -52,7 +52,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'private-data-published',
     description: 'the bridge treats every znode as world-readable',
-    file: 'mqtt/peer-bridge',
+    file: 'server/mqtt/peer-bridge',
     from: '!checkAcl(node.acl, Perms.read, ANYONE)',
     to: 'false',
     narrow: publishingPlan,
@@ -61,7 +61,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'acl-checked-at-commit-only',
     description: 'queued data is published although its ACL has since been closed',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: ' || ring.wasPrivateSince(at)',
     to: '',
     narrow: publishingPlan,
@@ -70,7 +70,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'acl-change-not-published',
     description: 'the retained state is not updated when an ACL is closed or opened',
-    file: 'mqtt/bridge',
+    file: 'server/mqtt/bridge',
     from: "change.kind === 'acl' && !this.appliesAcls",
     to: "change.kind === 'acl'",
     narrow: publishingPlan,
@@ -79,7 +79,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'chain-skips-events',
     description: 'every event names the start of the stream as its predecessor',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: 'this.chain = { stream: this.chain.stream, previous: { zxid, index } };',
     to: '',
     narrow: publishingPlan,
@@ -88,7 +88,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'chain-ignores-the-index',
     description: 'links name only the transaction, so a gap inside a multi goes unnoticed',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: 'previous: { zxid, index } };',
     to: 'previous: { zxid, index: 0 } };',
     narrow: publishingPlan,
@@ -97,7 +97,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'replay-hides-part-of-a-transaction',
     description: 'a replayed event does not name the skipped events of its own transaction',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: '{ stream: this.chain.stream, previous });',
     to: '{ stream: this.chain.stream, previous: change.index > 0 ? replay.from : previous });',
     narrow: (plan) => ({ ...lossyBrokerPlan(plan), participants: 1, observers: 0, faults: [] }),
@@ -106,7 +106,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'cursor-keeps-its-last-event',
     description: 'the cursor does not follow the events, so a lost tail goes unnoticed',
-    file: 'mqtt/publisher',
+    file: 'server/mqtt/publisher',
     from: 'this.ackedChain = chain;\n    }',
     to: '}',
     narrow: publishingPlan,
@@ -115,7 +115,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'leader-starts-a-new-stream',
     description: 'a new leader does not continue the chain, so every failover is a gap',
-    file: 'mqtt/start-position',
+    file: 'server/mqtt/start-position',
     from: 'known.find((it) => it?.chain)?.chain?.stream ??',
     to: '',
     narrow: publishingPlan,
@@ -124,7 +124,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'resync-hides-skipped-events',
     description: 'a resync names the last published event although later ones are skipped',
-    file: 'mqtt/start-position',
+    file: 'server/mqtt/start-position',
     from: 'last.zxid <= earlier.zxid',
     to: 'true',
     narrow: lossyBrokerPlan,
@@ -133,7 +133,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'resync-is-always-a-gap',
     description: 'a resync does not name the event before it',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: 'encodeResync(reason, from, zxid, link)',
     to: 'encodeResync(reason, from, zxid, { ...link, previous: { zxid: zxid + 1, index: 0 } })',
     narrow: lossyBrokerPlan,
@@ -142,7 +142,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'other-subtrees-not-noticed',
     description: 'a leader with other subtrees resumes without a resync',
-    file: 'mqtt/start-position',
+    file: 'server/mqtt/start-position',
     from: 'if (cursor.filter !== filter.fingerprint)\n',
     to: 'if (false)\n',
     narrow: reconfiguredBridgePlan,
@@ -151,7 +151,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'values-stay-when-switched-off',
     description: 'a leader without values leaves those of its predecessor',
-    file: 'mqtt/publisher',
+    file: 'server/mqtt/publisher',
     from: 'scope.hasValues && !publishesValues',
     to: 'false',
     narrow: reconfiguredBridgePlan,
@@ -160,17 +160,17 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'private-value-published',
     description: 'a plain value ignores the ACL',
-    file: 'mqtt/envelope',
+    file: 'server/mqtt/envelope',
     from: 'isPrivate || data === null',
     to: 'data === null',
-    extraPatch: { file: 'mqtt/outbox', from: 'redacted?.() ?? ', to: '' },
+    extraPatch: { file: 'server/mqtt/outbox', from: 'redacted?.() ?? ', to: '' },
     test: 'unit/mqtt/selection.test',
     seedsMax: 0,
   },
   {
     name: 'deleted-value-stays-retained',
     description: 'a deletion clears the state but not the value',
-    file: 'mqtt/publish-items',
+    file: 'server/mqtt/publish-items',
     from: 'if (!publishesValues && !this.clearsValues)',
     to: 'if (true)',
     narrow: lossyBrokerPlan,
@@ -179,7 +179,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'locks-not-searched',
     description: 'a new leader reports only the locks that change under it',
-    file: 'mqtt/publisher',
+    file: 'server/mqtt/publisher',
     from: 'this.locks?.restart();',
     to: '',
     narrow: lockPlan('reliable'),
@@ -188,7 +188,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'released-lock-stays-retained',
     description: 'a lock that was released during a broker outage or a failover keeps its topic',
-    file: 'mqtt/publisher',
+    file: 'server/mqtt/publisher',
     from: 'this.mustSweepLocks = true;',
     to: '',
     narrow: lockPlan('lossy'),
@@ -197,7 +197,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'locks-stay-when-switched-off',
     description: 'a leader without lock topics leaves those of its predecessor',
-    file: 'mqtt/publisher',
+    file: 'server/mqtt/publisher',
     from: 'this.locks?.isComplete === false',
     to: '!this.locks?.isComplete',
     narrow: lockPlan('reconfigured'),
@@ -206,7 +206,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'lock-ignores-acl-changes',
     description: "a holder's id stays retained after its ACL has been closed",
-    file: 'mqtt/bridge',
+    file: 'server/mqtt/bridge',
     from: 'this.publisher?.locks?.onChange(change.path);',
     to: "if (change.kind !== 'acl') this.publisher?.locks?.onChange(change.path);",
     narrow: (plan) => ({ ...lockPlan('reliable')(plan), faults: [] }),
@@ -215,7 +215,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'private-holder-named',
     description: "a lock's report ignores the holder's ACL",
-    file: 'mqtt/lock-topics',
+    file: 'server/mqtt/lock-topics',
     from: 'appliesAcls && isPrivate(node)',
     to: 'false',
     narrow: lockPlan('reliable'),
@@ -224,7 +224,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'hung-leader-overwrites-state',
     description: 'a late message from a former leader overwrites newer retained state',
-    file: 'mqtt/publisher',
+    file: 'server/mqtt/publisher',
     from: 'if (this.unackedCount === 0 || this.hasNotifiedSuccessor)',
     to: 'if (true)',
     test: 'unit/mqtt/former-leader.test',
@@ -233,7 +233,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'half-a-transaction-kept',
     description: 'the ring evicts part of a transaction and reports it as complete',
-    file: 'mqtt/change-ring',
+    file: 'server/mqtt/change-ring',
     from: 'while (this.zxidAt(this.firstSeq) === zxid)',
     to: 'if (this.zxidAt(this.firstSeq) === zxid)',
     test: 'unit/mqtt/change-ring.test',
@@ -242,7 +242,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'reborn-znode-cleared',
     description: 'the sweep clears the state of a znode that has been re-created',
-    file: 'mqtt/orphan-sweep',
+    file: 'server/mqtt/orphan-sweep',
     from: '!this.exists(orphan.path)',
     to: 'true',
     test: 'unit/mqtt/orphan-sweep.test',

@@ -1,9 +1,9 @@
-/** Bugs in catch-up requests and in the subscriber: see node/mqtt/catch-up and subscriber. */
+/** Bugs in catch-up requests and in the subscriber: see node/server/mqtt/catch-up and subscriber. */
 import type { Bug } from './bug.ts';
 import { brokerFailoverPlan } from './narrow.ts';
 
-const PAGES = { file: 'mqtt/catch-up/pages', narrow: brokerFailoverPlan };
-const FOLLOWER = { file: 'mqtt/subscriber/tree-follower', narrow: brokerFailoverPlan };
+const PAGES = { file: 'server/mqtt/catch-up/pages', narrow: brokerFailoverPlan };
+const FOLLOWER = { file: 'server/mqtt/subscriber/tree-follower', narrow: brokerFailoverPlan };
 
 export const CATCH_UP_BUGS: readonly Bug[] = [
   {
@@ -25,7 +25,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
   {
     name: 'dropped-history-called-whole',
     description: 'the overflow buffer forgets which subtrees have lost changes',
-    file: 'mqtt/overflow/overflow-buffer',
+    file: 'server/mqtt/overflow/overflow-buffer',
     narrow: brokerFailoverPlan,
     from: 'Math.max(this.startZxid, this.lostZxidOf(path))',
     to: 'this.startZxid',
@@ -43,7 +43,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
   {
     name: 'replay-skips-the-rest-of-a-multi',
     description: 'a page starts after the transaction of its position',
-    file: 'mqtt/change-ring',
+    file: 'server/mqtt/change-ring',
     narrow: brokerFailoverPlan,
     from: 'isEventPosition(position) ? position.zxid - 1 : position.zxid',
     to: 'position.zxid',
@@ -76,7 +76,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
   {
     name: 'next-page-skips-a-znode',
     description: 'the znode that did not fit is not in the next page either',
-    file: 'mqtt/catch-up/subtree-scan',
+    file: 'server/mqtt/catch-up/subtree-scan',
     narrow: brokerFailoverPlan,
     from: 'row >= firstRow',
     to: 'row > firstRow || firstRow === 0',
@@ -85,7 +85,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
   {
     name: 'empty-broker-starts-a-new-stream',
     description: 'a new leader on an empty broker forgets the cursor that it has seen',
-    file: 'mqtt/start-position',
+    file: 'server/mqtt/start-position',
     narrow: brokerFailoverPlan,
     from: 'const { received } = memory;',
     to: 'const received = undefined;',

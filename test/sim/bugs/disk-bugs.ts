@@ -24,7 +24,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'durable-before-the-flush',
     description: 'the journal reports a batch as durable when it submits the write',
-    file: 'log/journal/journal',
+    file: 'storage/log/journal/journal',
     from: WRITE,
     to: `for (const append of appends.splice(0)) append.onDurable(); ${WRITE}`,
     seedsMax: 300,
@@ -32,7 +32,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'never-flushed',
     description: 'the journal writes and does not flush',
-    file: 'log/journal/recovery',
+    file: 'storage/log/journal/recovery',
     from: "segmentName(seq)), 'durable')",
     to: "segmentName(seq)), 'update')",
     seedsMax: 60,
@@ -40,7 +40,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'failed-write-ignored',
     description: 'a failed write counts as successful',
-    file: 'log/journal/segment-writer',
+    file: 'storage/log/journal/segment-writer',
     from: 'return done(error, 0);',
     to: 'error = null;',
     seedsMax: 60,
@@ -48,7 +48,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'failed-write-tried-again',
     description: 'a failed write is retried, although the retry does not report lost pages',
-    file: 'log/journal/segment-writer',
+    file: 'storage/log/journal/segment-writer',
     from: 'return done(error, 0);',
     to:
       'return this.file.datasync((again) => {' +
@@ -59,7 +59,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'read-means-durable',
     description: 'recovery treats data as durable that may be only in the page cache',
-    file: 'log/journal/journal-reader',
+    file: 'storage/log/journal/journal-reader',
     from: 'const { segment: last, scan } = open;',
     to:
       'const { segment: last, scan: found } = open; const scan = { ...found,' +
@@ -69,7 +69,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'one-seed-for-all-segments',
     description: 'stale records in a recycled segment have valid checksums',
-    file: 'replica/store',
+    file: 'storage/replica/store',
     from: 'newSeed: options.newSeed ??',
     to: 'newSeed: (() => 7) ??',
     seedsMax: 300,
@@ -77,7 +77,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'spare-used-too-early',
     description: 'a segment is recycled before its rename is durable',
-    file: 'log/journal/segment-pool',
+    file: 'storage/log/journal/segment-pool',
     from: `(next) => disk.syncDirectory(directory, next),\n    ];\n    ${RECYCLED}`,
     to: `];\n    ${RECYCLED}`,
     seedsMax: 300,
@@ -85,7 +85,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'uncommitted-tail-recovered',
     description: 'recovery applies the whole log, including uncommitted transactions',
-    file: 'log/journal/replay',
+    file: 'storage/log/journal/replay',
     from: 'zxid > this.fold.committed',
     to: 'false',
     seedsMax: 60,
@@ -93,7 +93,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'checksums-not-checked',
     description: 'recovery accepts records with a bad checksum',
-    file: 'log/journal/record',
+    file: 'storage/log/journal/record',
     from: 'if (crcOf(bytes, offset + 4, payloadEnd, key) !== crc) return null;',
     to: '',
     seedsMax: 80,
@@ -103,17 +103,21 @@ export const DISK_BUGS: readonly Bug[] = [
     name: 'damage-taken-for-a-torn-tail',
     description:
       'recovery truncates the journal at the first bad record, even if valid ones follow',
-    file: 'log/journal/segment-reader',
+    file: 'storage/log/journal/segment-reader',
     from: 'if (found.batch !== holeBatch || found.type === RecordType.mark) {',
     to: 'if (false) {',
-    extraPatch: { file: 'log/journal/last-segment', from: 'scan.end < mark.offset', to: 'false' },
+    extraPatch: {
+      file: 'storage/log/journal/last-segment',
+      from: 'scan.end < mark.offset',
+      to: 'false',
+    },
     seedsMax: 80,
     narrow: addBitRot,
   },
   {
     name: 'end-mark-ahead-of-the-journal',
     description: 'a running server marks a batch that it has not written',
-    file: 'log/journal/journal',
+    file: 'storage/log/journal/journal',
     from: 'state: this.written.state, isFinal }',
     to: 'state: this.written.state, isFinal, ...(!isFinal && { offset: 2 ** 30 }) }',
     seedsMax: 20,
@@ -121,7 +125,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'seal-commits-every-proposal',
     description: 'the seal of an idle journal calls its uncommitted transactions committed',
-    file: 'replica/store',
+    file: 'storage/replica/store',
     from: 'journal.seal(this.committed())',
     to: 'journal.seal(journal.last)',
     seedsMax: 100,
@@ -129,7 +133,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'new-segment-not-flushed',
     description: 'recovery does not flush the segment that it creates',
-    file: 'log/journal/segment-pool',
+    file: 'storage/log/journal/segment-pool',
     from: "disk.open(spare, 'durable',",
     to: "disk.open(spare, 'update',",
     seedsMax: 300,

@@ -13,7 +13,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'applied-wrongly-on-one-peer',
     description: 'server 2 modifies an unrelated znode in one transaction out of 256',
-    file: 'runtime/peer-runtime',
+    file: 'server/runtime/peer-runtime',
     from: 'const applied = this.replica.apply(entry);',
     to:
       'const applied = this.replica.apply(entry);' +
@@ -26,7 +26,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'digests-not-compared',
     description: 'the leader receives digests but never acts on a mismatch',
-    file: 'replica/divergence-guard',
+    file: 'storage/replica/divergence-guard',
     from: 'for (const verdict of verdicts) {',
     to: 'for (const verdict of []) {',
     narrow: (plan) => corruptionPlan(plan, 1, 'apply'),
@@ -44,7 +44,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'leader-above-the-law',
     description: "a leader keeps serving although its digest differs from the quorum's",
-    file: 'replica/divergence-guard',
+    file: 'storage/replica/divergence-guard',
     from: 'if (sid === this.options.sid) {',
     to: 'if (sid === this.options.sid) { return;',
     narrow: (plan) => corruptionPlan(plan, 'leader', 'apply'),
@@ -62,7 +62,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'rejoins-by-a-difference',
     description: 'a diverged server rejoins with the tree from its own disk',
-    file: 'runtime/peer-parts',
+    file: 'server/runtime/peer-parts',
     from: 'mustResync: isDiverged,',
     to: '',
     narrow: (plan) => corruptionPlan(plan, 1, 'apply'),

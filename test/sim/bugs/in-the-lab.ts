@@ -4,7 +4,7 @@
  * must pass without the bug.
  */
 import { spawnSync } from 'node:child_process';
-import type { GuaranteeResult, RunRecord } from '../../../node/lab/record.ts';
+import type { GuaranteeResult, RunRecord } from '../../../node/tools/lab/record.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { BUGS } from './bugs.ts';

@@ -1,6 +1,6 @@
 /** The seeded bugs that `picket lab` must find, and the guarantee that each one breaks. */
-import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
-import { ClientGuarantee } from '../../../node/lab/guarantees/client-guarantees.ts';
+import { Guarantee } from '../../../node/tools/lab/guarantees/catalog.ts';
+import { ClientGuarantee } from '../../../node/tools/lab/guarantees/client-guarantees.ts';
 
 export type BugCase = readonly [
   bug: string,

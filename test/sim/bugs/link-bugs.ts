@@ -18,7 +18,7 @@ export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'open-socket-trusted',
     description: 'a silent election connection is never replaced',
-    file: 'net/peer/election-port',
+    file: 'server/net/peer/election-port',
     from: 'slot.link.check(mayPing) <= Math.round(limitMs / intervalMs)',
     to: 'true',
     seedsMax: 10,
@@ -62,7 +62,7 @@ export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'copy-is-elected',
     description: 'a server that is unreachable at its configured address is elected repeatedly',
-    file: 'net/peer/election-port',
+    file: 'server/net/peer/election-port',
     from: 'slot.cancelRecheck !== null && vote.leader === slot.sid',
     to: 'false',
     extraPatch: NEVER_SUSPENDED,
@@ -72,7 +72,7 @@ export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'any-address-is-believed',
     description: 'a copy of a server is accepted as the original',
-    file: 'net/peer/election-identity',
+    file: 'server/net/peer/election-identity',
     from: 'return source === host || source === this.resolvedAddresses.get(sid);',
     to: 'return true;',
     seedsMax: 5,

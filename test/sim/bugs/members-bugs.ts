@@ -29,7 +29,7 @@ export const MEMBERS_BUGS: readonly Bug[] = [
   {
     name: 'list-of-voters-forgotten',
     description: 'a server does not remember its previous voter lists',
-    file: 'replica/voters-file',
+    file: 'storage/replica/voters-file',
     from: 'if (lists === null)',
     to: '',
     narrow: staleConfigPlan,

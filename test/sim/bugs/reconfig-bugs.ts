@@ -92,7 +92,7 @@ export const RECONFIG_BUGS: readonly Bug[] = [
   {
     name: 'members-lost-with-a-segment',
     description: 'a new segment does not carry the members on',
-    file: 'log/journal/fold',
+    file: 'storage/log/journal/fold',
     from: 'this.members = state.members;',
     to: '',
     narrow,
@@ -119,7 +119,7 @@ export const RECONFIG_BUGS: readonly Bug[] = [
   {
     name: 'strangers-trusted',
     description: 'a server takes configurations from any address',
-    file: 'net/peer/member-addresses',
+    file: 'server/net/peer/member-addresses',
     from: 'it === source || ',
     to: 'true || ',
     narrow,

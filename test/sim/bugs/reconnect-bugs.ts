@@ -33,7 +33,7 @@ export const RECONNECT_BUGS: readonly Bug[] = [
   {
     name: 'answer-of-the-last-connection',
     description: 'a write on a new connection gets the result of one from the old connection',
-    file: 'sessions/limits/admission',
+    file: 'server/sessions/limits/admission',
     from: 'this.inFlight.orphan(session.id, writes);',
     to: 'for (const { bytes } of writes) this.inFlight.recordEnd(bytes);',
     test: 'unit/sessions/election-pause.test',
@@ -42,7 +42,7 @@ export const RECONNECT_BUGS: readonly Bug[] = [
   {
     name: 'doubtful-xids-believed',
     description: 'after a failover, a write is mistaken for an earlier one with the same xid',
-    file: 'sessions/limits/admission',
+    file: 'server/sessions/limits/admission',
     from: 'if (this.inFlight.isOrphan(session.id, cxid))',
     to: 'if (false)',
     test: 'unit/sessions/admission.test',
@@ -51,7 +51,7 @@ export const RECONNECT_BUGS: readonly Bug[] = [
   {
     name: 'write-found-and-asked-for-again',
     description: 'writes that the new leader has already committed are resent to it',
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'if (isAwaited) session.complete(header.cxid, header.zxid, result);',
     to:
       'if (isAwaited && !(this.pause.isActive && header.cxid % 4 === 0))\n      ' +

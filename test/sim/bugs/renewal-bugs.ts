@@ -26,7 +26,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lost-response-confirms-probe',
     description: 'a probe that a later write completes is confirmed',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'this.syncDone(false)',
     to: 'this.syncDone(true)',
     ...PROBE,
@@ -34,7 +34,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'every-probe-confirmed',
     description: 'a server confirms a probe whatever its leader has done',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'isConfirmed && head.path',
     to: 'head.path',
     ...PROBE,
@@ -42,7 +42,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'any-leader-confirms-probe',
     description: "a learner takes a ZooKeeper leader's response for a confirmation",
-    file: 'proposals/learner-service',
+    file: 'server/proposals/learner-service',
     from: 'syncDone(this.leaderConfirmsSyncs)',
     to: 'syncDone(true)',
     ...RENEWALS,
@@ -58,7 +58,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'kind-of-leader-not-passed-on',
     description: "a learner's service is not told that its leader confirms nothing",
-    file: 'runtime/role-service',
+    file: 'server/runtime/role-service',
     from: 'zab.leaderConfirmsSyncs',
     to: 'true',
     ...WHOLE_SERVER,
@@ -69,7 +69,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'probe-does-not-renew',
     description: 'the leader confirms a probe without restarting the timeout',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'this.sessions.touch(session);',
     to: ';',
     ...SCENARIOS,
@@ -85,7 +85,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'expired-session-stays-connected',
     description: "a probe is confirmed after its session's expiry was applied",
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'else if (txn.type === OpCode.closeSession)',
     to: 'else if (txn.type === OpCode.closeSession); else if (false)',
     ...PROBE,
@@ -96,7 +96,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'server-grants-longer-timeout',
     description: 'a resumed session gets more than the next leader would grant',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'Math.min(client.timeoutMs, storedMs)',
     to: 'client.timeoutMs',
     ...RESUMED,
@@ -104,7 +104,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'client-accepts-longer-timeout',
     description: 'a client relies on the timeout of its last handshake',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.hasRealSession ? this.grantedTimeoutMs : Infinity',
     to: 'Infinity',
     ...LEASE,
@@ -131,7 +131,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lease-lasts-whole-timeout',
     description: 'a holder trusts its lock for the whole session timeout',
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: ' * TIMING.lease',
     to: '',
     ...LEASE,
@@ -139,7 +139,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lease-runs-from-reply',
     description: 'the lease runs from the reply to a renewal',
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: 'this.confirm(syncedAtMs)',
     to: 'this.confirm(this.env.nowMs())',
     ...LEASE,
@@ -147,7 +147,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lease-runs-from-create-reply',
     description: "the lease runs from the reply to the contender's create",
-    file: 'library/create',
+    file: 'client/library/create',
     from: 'confirmWrite(sentAtMs)',
     to: 'confirmWrite(client.env.nowMs())',
     ...LEASE,
@@ -155,7 +155,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lease-runs-from-fence-reply',
     description: 'the lease runs from the reply to the write that replaces a probe',
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: 'confirmWrite(writtenAtMs)',
     to: 'confirmWrite(this.env.nowMs())',
     ...LEASE,
@@ -163,7 +163,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-before-suspension-counts',
     description: "a renewal's age omits a suspension of the machine",
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: 'sentAtMs >= this.wokeAtMs',
     to: 'true',
     ...LEASE,
@@ -171,7 +171,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lock-granted-without-lease',
     description: 'a lock is granted although its lease is nearly over',
-    file: 'library/recipes/held-lock',
+    file: 'client/library/recipes/held-lock',
     from: '!lease.isFresh',
     to: 'false',
     ...LEASE,
@@ -179,7 +179,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lease-end-signalled-late',
     description: "a lock's signal aborts up to a renewal interval late",
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: 'intervalMs - (ageMs % intervalMs)',
     to: 'intervalMs',
     ...LEASE,
@@ -187,7 +187,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'paused-holder-trusts-its-timer',
     description: 'isHeld is true after a pause, until a timer fires',
-    file: 'library/recipes/held-lock',
+    file: 'client/library/recipes/held-lock',
     from: 'this.#znode.session.lease.expireIfDue();',
     to: '',
     ...LEASE,
@@ -195,7 +195,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'late-confirmation-revives-lease',
     description: 'a holder is not told of a gap in its lease',
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: 'confirm(sentAtMs: number): void {',
     to: 'confirm(sentAtMs) { this.confirmedAtMs = Math.max(this.confirmedAtMs, sentAtMs);',
     ...LEASE,
@@ -206,7 +206,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'unchanged-path-counts',
     description: 'any reply to a probe extends the lease',
-    file: 'client/zookeeper-client',
+    file: 'client/session/zookeeper-client',
     from: '=== SYNC_CONFIRMED_PATH',
     to: "!== ''",
     ...LEASE,
@@ -214,7 +214,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'failed-write-extends-lease',
     description: 'a write that reached no quorum extends the lease',
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: '!(isCheckFailure && error instanceof MultiError)',
     to: 'false',
     ...LEASE,
@@ -222,7 +222,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'write-after-pause-extends-lease',
     description: 'a write counts although the session may be about to expire',
-    file: 'library/lease',
+    file: 'client/library/lease',
     from: '!this.followsPause(sentAtMs)',
     to: 'true',
     ...LEASE,
@@ -232,7 +232,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'two-renewals-in-flight',
     description: 'the reply to one renewal confirms a later one',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: ' && this.renewal === undefined',
     to: '',
     ...LEASE,
@@ -240,7 +240,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-sent-as-probe',
     description: 'a renewal has an ordinary xid, and waits for the disks',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'call.request === RENEWAL',
     to: 'false',
     ...LEASE,
@@ -248,7 +248,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'lost-renewal-never-fails',
     description: 'a holder stops renewing after a lost connection',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.inFlight.push(this.renewal);',
     to: ';',
     ...LEASE,
@@ -256,7 +256,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'waiting-client-stops-pinging',
     description: 'a client does not ping while a request is unanswered',
-    file: 'client/server-connection',
+    file: 'client/session/server-connection',
     from: 'this.pingInMs(nowMs) <= 0',
     to: 'this.pingInMs(nowMs) <= 0 && this.unanswered === 0',
     ...LEASE,
@@ -267,7 +267,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'earlier-response-confirms-renewal',
     description: 'the response to one renewal confirms a later one',
-    file: 'sessions/renewals',
+    file: 'server/sessions/renewals',
     from: 'renewal?.id !== id',
     to: 'renewal === undefined',
     ...RENEWALS,
@@ -275,7 +275,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-ids-repeat',
     description: 'all renewals have the same id',
-    file: 'sessions/renewals',
+    file: 'server/sessions/renewals',
     from: '(this.lastId + 1) | 0',
     to: '1',
     ...RENEWALS,
@@ -283,7 +283,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'second-renewal-replaces-first',
     description: 'two renewals in flight get one reply',
-    file: 'sessions/renewals',
+    file: 'server/sessions/renewals',
     from: ' || this.pending.has(session)',
     to: '',
     ...RENEWALS,
@@ -291,7 +291,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'refused-renewal-confirmed',
     description: 'a server confirms a renewal that the leader has refused',
-    file: 'sessions/renewals',
+    file: 'server/sessions/renewals',
     from: 'if (isConfirmed)',
     to: 'if (true)',
     ...RENEWALS,
@@ -299,7 +299,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'refusal-of-renewal-overlooked',
     description: 'a learner takes any response to a renewal for a confirmation',
-    file: 'proposals/learner-service',
+    file: 'server/proposals/learner-service',
     from: 'message.id, isValid',
     to: 'message.id, true',
     ...RENEWALS,
@@ -307,7 +307,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'refused-renewal-dropped',
     description: 'a refused renewal gets no reply',
-    file: 'sessions/renewals',
+    file: 'server/sessions/renewals',
     from: 'this.host.admission.submit(session, FRAME);',
     to: ';',
     ...RENEWALS,
@@ -315,7 +315,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-confirmed-without-leader',
     description: 'a server confirms a renewal that its leader does not support',
-    file: 'sessions/renewals',
+    file: 'server/sessions/renewals',
     from: 'this.complete(session, id, false)',
     to: 'this.complete(session, id, true)',
     ...RENEWALS,
@@ -323,7 +323,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-waits-for-zookeeper',
     description: 'a learner awaits a response that its leader never sends',
-    file: 'proposals/learner-service',
+    file: 'server/proposals/learner-service',
     from: 'return this.leaderRenewsSessions;',
     to: 'return true;',
     ...RENEWALS,
@@ -339,7 +339,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-lost-with-leader',
     description: 'a renewal is not repeated with the next leader',
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'this.renewals.forward(session);',
     to: '',
     ...RENEWALS,
@@ -350,7 +350,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-answered-at-once',
     description: 'the leader responds to a renewal without a round',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'this.awaitQuorum(null, false, () => respond(true))',
     to: 'respond(true)',
     ...LEADER,
@@ -394,7 +394,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'session-outside-tree-renewed',
     description: 'a session is renewed before its creation is committed',
-    file: 'proposals/leader-sessions',
+    file: 'server/proposals/leader-sessions',
     from: 'this.options.replica.tree.sessions.has(session) && ',
     to: '',
     ...LEADER_RENEWALS,
@@ -406,7 +406,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'renewal-does-not-restart-timeout',
     description: 'the leader confirms a renewal and keeps the old deadline',
-    file: 'proposals/leader-sessions',
+    file: 'server/proposals/leader-sessions',
     from: '&& this.touch(session)',
     to: '&& this.has(session) && !this.awaitsClose(session)',
     ...LEADER_RENEWALS,
@@ -430,7 +430,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'closing-session-renewed',
     description: 'a session is renewed while its closeSession is in flight',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'this.sessions.closeProposed(session);',
     to: ';',
     ...LEADER_RENEWALS,
@@ -484,7 +484,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'stop-of-proposals-ignored',
     description: "the leader's service runs on during a transfer",
-    file: 'runtime/peer-runtime',
+    file: 'server/runtime/peer-runtime',
     from: 'return this.service.leaderService?.stop();',
     to: 'return;',
     ...WHOLE_SERVER,
@@ -492,7 +492,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'stopped-leader-renews',
     description: 'a leader that has stopped proposing accepts a renewal',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'renewFor(session: SessionId, respond: (isValid: boolean) => void): void {',
     to: 'renewFor(session, respond) { this.isStopped = false;',
     ...LEADER_RENEWALS,
@@ -500,7 +500,7 @@ export const RENEWAL_BUGS: readonly Bug[] = [
   {
     name: 'stopped-leader-confirms-probe',
     description: 'a leader that has stopped proposing accepts a probe',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'enqueue(origin: RequestOrigin, bytes: number, action: () => void): void {',
     to: 'enqueue(origin, bytes, action) { if (this.isStopped) return action();',
     ...LEADER_RENEWALS,

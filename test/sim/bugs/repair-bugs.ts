@@ -1,4 +1,4 @@
-/** Bugs in the repair at startup: see node/runtime/repair/startup-repair.ts. */
+/** Bugs in the repair at startup: see node/server/runtime/repair/startup-repair.ts. */
 import type { Bug } from './bug.ts';
 import { inScenario } from './narrow.ts';
 
@@ -8,7 +8,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'repair-without-a-leader',
     description: 'any response permits a repair',
-    file: 'runtime/repair/leader-search',
+    file: 'server/runtime/repair/leader-search',
     from: 'repair.isGranted &&',
     to: '',
     ...inScenario('the only two boards with a write are damaged'),
@@ -16,7 +16,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'repair-on-dead-links',
     description: 'a leader permits a repair without hearing from its followers',
-    file: 'runtime/repair/repair-grants',
+    file: 'server/runtime/repair/repair-grants',
     from: "this.step({ type: 'sync', token: this.lastToken })",
     to: 'this.syncDone(this.lastToken)',
     ...inScenario('both followers are damaged at once'),
@@ -24,7 +24,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'damaged-server-votes',
     description: 'a damaged server keeps its vote with an empty history',
-    file: 'runtime/peer-parts',
+    file: 'server/runtime/peer-parts',
     from: 'entries: [], hasVote: false',
     to: 'entries: [], hasVote: true',
     ...inScenario('each board is damaged in turn'),
@@ -32,7 +32,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'older-snapshot-not-tried',
     description: 'a server gives up its data although it could start',
-    file: 'log/journal/replay',
+    file: 'storage/log/journal/replay',
     from: 'damaged.push(error.message);',
     to: 'throw error;',
     ...inScenario('the newest snapshot is damaged'),
@@ -40,7 +40,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'repair-not-recorded',
     description: 'the files are moved without a record',
-    file: 'replica/repair/repair-steps',
+    file: 'storage/replica/repair/repair-steps',
     from: 'writeRepairRecord(disk, dirs,',
     to: 'void (disk, dirs,',
     ...inScenario('each board is damaged in turn'),
@@ -48,7 +48,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'repair-record-removed-early',
     description: 'the record is removed before the vote is regained',
-    file: 'runtime/peer-runtime',
+    file: 'server/runtime/peer-runtime',
     from: '!this.repair.isActive || !this.zab.history.hasVote',
     to: '!this.repair.isActive',
     ...inScenario('each board is damaged in turn'),
@@ -56,7 +56,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'repairing-server-founds',
     description: 'initialize and db.autocreate apply during a repair',
-    file: 'replica/start-decision',
+    file: 'storage/replica/start-decision',
     from: 'if (state.isRepairing)',
     to: 'if (false)',
     ...inScenario('the power fails during a repair', 10),
@@ -64,7 +64,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'repair-moves-twice',
     description: 'after a power cut, the new journal is set aside over the damaged one',
-    file: 'replica/repair/repair-steps',
+    file: 'storage/replica/repair/repair-steps',
     from: "writeRepairFence(disk, snapshots, 'moved');",
     to: '',
     ...IN_TEST,
@@ -72,7 +72,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'damaged-files-deleted',
     description: 'a repair keeps no evidence',
-    file: 'replica/repair/repair-steps',
+    file: 'storage/replica/repair/repair-steps',
     from: 'disk.renameSync(file,',
     to: 'disk.removeSync(file,',
     ...inScenario('each board is damaged in turn'),
@@ -80,7 +80,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'damaged-files-pile-up',
     description: 'the files of earlier repairs are never deleted',
-    file: 'replica/repair/repair-steps',
+    file: 'storage/replica/repair/repair-steps',
     from: 'of listDamagedFiles(disk, dirs)',
     to: 'of []',
     ...inScenario('a card keeps failing'),
@@ -88,7 +88,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'endless-repairs',
     description: 'a dying card is repaired again and again',
-    file: 'replica/repair/damage-survey',
+    file: 'storage/replica/repair/damage-survey',
     from: '>= REPAIRS_MAX',
     to: '>= Infinity',
     ...inScenario('a card keeps failing'),
@@ -96,7 +96,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'repair-forgets-the-members',
     description: 'the members in the record are ignored',
-    file: 'replica/start-state',
+    file: 'storage/replica/start-state',
     from: 'newestMembers(members, record)',
     to: 'members',
     ...IN_TEST,
@@ -104,11 +104,11 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'foreign-data-repaired',
     description: "another ensemble's leader may permit a repair",
-    file: 'runtime/repair/leader-search',
+    file: 'server/runtime/repair/leader-search',
     from: 'ensemble.id !== zab.ensembleId?.id',
     to: 'false',
     extraPatch: {
-      file: 'runtime/repair/repair-grants',
+      file: 'server/runtime/repair/repair-grants',
       from: 'ensemble.id === zab.ensembleId?.id',
       to: 'true',
     },
@@ -117,7 +117,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'newer-format-repaired',
     description: "a newer version's journal is taken for damage",
-    file: 'replica/repair/damage-survey',
+    file: 'storage/replica/repair/damage-survey',
     from: '> SEGMENT_VERSION_WITH_MEMBERS',
     to: '> Infinity',
     ...IN_TEST,
@@ -125,7 +125,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'missing-mount-repaired',
     description: 'an unmounted snapshot directory is taken for damage',
-    file: 'replica/repair/damage-survey',
+    file: 'storage/replica/repair/damage-survey',
     from: '!disk.listSync(snapshots).some(isHighWaterMarkFile)',
     to: 'false',
     ...IN_TEST,
@@ -133,7 +133,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
   {
     name: 'standalone-server-repaired',
     description: 'a standalone server waits for a repair',
-    file: 'replica/repair/damage-survey',
+    file: 'storage/replica/repair/damage-survey',
     from: "config.mode === 'standalone'",
     to: 'false',
     ...IN_TEST,

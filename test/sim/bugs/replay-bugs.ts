@@ -52,7 +52,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'earlier-connection-stays-open',
     description: "a server reads a session's old connection after its new one",
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'previous !== undefined',
     to: 'false',
     ...REPLAY,
@@ -60,7 +60,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'queued-write-outlasts-handshake',
     description: 'a write from an old connection is forwarded after the handshake',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'this.host.admission.dropAbandoned(session);',
     to: '',
     ...RESUMED,
@@ -80,7 +80,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'snapshot-hides-the-fence',
     description: 'a server keeps its connections after a snapshot from the leader',
-    file: 'runtime/peer-runtime',
+    file: 'server/runtime/peer-runtime',
     from: 'this.clients.onTreeReplaced();',
     to: '',
     ...WHOLE_SERVER,
@@ -88,7 +88,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'queued-write-outlasts-leader',
     description: "a closed connection's queued write goes to the next leader",
-    file: 'sessions/limits/admission',
+    file: 'server/sessions/limits/admission',
     from: 'this.dropAbandoned();',
     to: '',
     ...RESUMED,
@@ -96,7 +96,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'rejected-write-taken-for-a-fence',
     description: "a write that came too late closes the session's new connection",
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: ' && !isSessionMoved(result)',
     to: '',
     ...RESUMED,
@@ -108,7 +108,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'fence-taken-for-own-write',
     description: 'a server misses the fence while the old connection awaits a write',
-    file: 'sessions/session-queue',
+    file: 'server/sessions/session-queue',
     from: ' && head.cxid === cxid',
     to: '',
     ...REPLAY,
@@ -116,7 +116,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'restarted-xids-kept',
     description: 'a server misses a fence that has the xid of its own write',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'client.session.resumedAtSid = this.options.sid;',
     to: ';',
     ...RESUMED,
@@ -124,7 +124,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'cxid-lacks-server-id',
     description: 'two resumed connections have the same cxids',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'resumedCxid(this.resumedAtSid, xid)',
     to: 'resumedCxid(0, xid)',
     ...RESUMED,
@@ -132,7 +132,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'library-xids-replaced',
     description: 'the library finds no reply under the xid of an applied write',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: ' && !wantsReplay',
     to: '',
     ...REPLAY,
@@ -140,7 +140,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'xids-restart',
     description: 'a write has the xid of one on an earlier connection',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.lastHost = host;',
     to: 'this.lastHost = host; this.lastXid = 0;',
     ...QUESTION,
@@ -151,7 +151,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'question-is-not-first',
     description: 'a write that has waited for the connection precedes the question',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'requestReplay(): void {',
     to: 'requestReplay(): void { for (const it of this.queuedCalls.splice(0)) this.sendCall(it);',
     ...QUESTION,
@@ -159,7 +159,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'any-write-may-ask',
     description: 'a server searches its results for every write',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'this.hasWritten = true;',
     to: '',
     ...REPLAY,
@@ -167,7 +167,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'refused-question-answered',
     description: 'a server returns replies although the question is no fence',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: '!isFence || ',
     to: '',
     ...REPLAY,
@@ -177,7 +177,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'zxid-noted-at-failure',
     description: 'the client asks from the last zxid before the connection ended',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.interrupted.add(call)',
     to: 'this.interrupted.add({ ...call, sinceZxid: this.lastZxidSeen })',
     ...QUESTION,
@@ -185,7 +185,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'unseen-zxid-noted',
     description: 'the client notes a zxid that the write itself may get',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'call.sinceZxid = this.lastZxidSeen',
     to: 'call.sinceZxid = this.lastZxidSeen + 1',
     ...QUESTION,
@@ -193,7 +193,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'newest-zxid-asked',
     description: 'the client asks from the zxid of its last interrupted write',
-    file: 'client/interrupted-writes',
+    file: 'client/session/interrupted-writes',
     from: 'this.calls[0]',
     to: 'this.calls.at(-1)',
     ...QUESTION,
@@ -201,7 +201,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'zxid-of-question-misread',
     description: 'a server reads the zxid in the path as a decimal number',
-    file: 'jute/replay',
+    file: 'common/jute/replay',
     from: '`0x${',
     to: '`${',
     ...REPLAY,
@@ -209,7 +209,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'first-reply-skipped',
     description: 'a server omits the transaction that directly follows z',
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: 'zxid <= sinceZxid ||',
     to: 'zxid <= sinceZxid + 1 ||',
     ...RESULTS,
@@ -217,7 +217,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'idle-holder-keeps-old-zxid',
     description: 'an idle holder asks from a zxid that was evicted long ago',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'this.wantsReplay && isInOrder',
     to: 'false',
     ...REPLAY,
@@ -229,7 +229,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'results-since-zxid-zero-assumed',
     description: 'a restarted server believes that it has every result',
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'new RecentResults(options.replica.tree.lastZxid)',
     to: 'new RecentResults(0)',
     ...WHOLE_SERVER,
@@ -237,7 +237,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'snapshot-leaves-no-gap',
     description: 'a snapshot clears the results, but they still count as complete',
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: 'skipTo(lastZxid: Zxid): void {',
     to: 'skipTo(lastZxid: Zxid): void { lastZxid = this.floorZxid;',
     ...REPLAY,
@@ -245,7 +245,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'eviction-leaves-no-gap',
     description: 'evicted results count as writes that were not applied',
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: 'this.floorZxid = oldest.lastZxid;',
     to: ';',
     ...RESULTS,
@@ -253,7 +253,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'large-reply-leaves-no-gap',
     description: 'a write whose reply is too large counts as not applied',
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: 'append(chunk, header, NOT_STORED);',
     to: ';',
     ...RESULTS,
@@ -261,7 +261,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'results-of-catch-up-not-kept',
     description: 'a server keeps no results while it has no leader',
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'this.results.record(header, result);',
     to: 'if (!this.pause.isActive) this.results.record(header, result);',
     ...REPLAY,
@@ -269,7 +269,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'replies-of-other-sessions-returned',
     description: "a write gets the reply to another session's xid",
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: ' || !owner.equals(session)',
     to: '',
     ...RESULTS,
@@ -277,7 +277,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'rejected-write-reported',
     description: 'a write that came too late gets SessionMoved instead of a retry',
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: ' || isSessionMoved(result)',
     to: '',
     ...RESULTS,
@@ -285,7 +285,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'gap-answered-with-no-replies',
     description: 'a server with a gap reports that no write was applied',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'find(this.sessionId, sinceZxid)',
     to: 'find(this.sessionId, sinceZxid) ?? []',
     ...REPLAY,
@@ -293,7 +293,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'ordinary-result-taken-for-answer',
     description: 'the client takes the result of the multi for an empty answer',
-    file: 'jute/replay',
+    file: 'common/jute/replay',
     from: 'if (body.int() !== REPLAY_TYPE)',
     to: 'if (body.int() !== REPLAY_TYPE) return new Map(); if (false)',
     ...QUESTION,
@@ -301,7 +301,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'no-answer-means-not-applied',
     description: 'the client resends a write without an answer to its question',
-    file: 'client/interrupted-writes',
+    file: 'client/session/interrupted-writes',
     from: 'replies !== undefined',
     to: 'true',
     ...QUESTION,
@@ -309,7 +309,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'unknown-write-resent',
     description: 'the library resends a write whose outcome is unknown',
-    file: 'library/request-queue',
+    file: 'client/library/request-queue',
     from: 'call.isSent && !call.request.isRepeatable',
     to: 'false',
     ...QUESTION,
@@ -317,7 +317,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'write-outlasts-its-session',
     description: 'an interrupted write is not settled when its session expires',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.interrupted.settle(undefined);',
     to: '',
     ...QUESTION,
@@ -327,7 +327,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'answer-consumes-results',
     description: 'a server forgets the replies that it has returned',
-    file: 'sessions/recent-results',
+    file: 'server/sessions/recent-results',
     from: 'return isComplete ?',
     to: 'this.chunks.length = 0; return isComplete ?',
     ...REPLAY,
@@ -335,7 +335,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'second-question-has-newer-zxid',
     description: 'after a second failure, the client asks from a later zxid',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'keepWrites(): void {',
     to: 'keepWrites(): void { for (const it of this.interrupted.calls) it.sinceZxid += 1;',
     ...QUESTION,
@@ -343,7 +343,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'second-failure-ends-asking',
     description: 'a write stays unknown if its question is interrupted too',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'const onFailure = (): void => undefined;',
     to: 'const onFailure = (): void => this.interrupted.settle(undefined);',
     ...QUESTION,
@@ -354,7 +354,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'applied-write-resent',
     description: 'the client resends a write although it has got the reply',
-    file: 'client/interrupted-writes',
+    file: 'client/session/interrupted-writes',
     from: 'replies?.get(xid)',
     to: 'undefined',
     ...QUESTION,
@@ -362,7 +362,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'stored-error-lost',
     description: 'a write that has failed gets another error than its own',
-    file: 'client/interrupted-writes',
+    file: 'client/session/interrupted-writes',
     from: 'decodeReplyHeader(reply).err',
     to: 'decodeReplyHeader(reply).err && ErrorCode.connectionLoss',
     ...QUESTION,
@@ -370,7 +370,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'overtaken-write-resent',
     description: 'a write is resent after a later one was applied',
-    file: 'client/interrupted-writes',
+    file: 'client/session/interrupted-writes',
     from: 'index < lastApplied',
     to: 'false',
     ...QUESTION,
@@ -378,7 +378,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'new-write-precedes-answer',
     description: 'the library sends a new write while it awaits the answer',
-    file: 'library/request-queue',
+    file: 'client/library/request-queue',
     from: '!this.currentSession().client.isReplaying',
     to: 'true',
     ...QUESTION,
@@ -386,7 +386,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'queue-resumes-before-results',
     description: 'new writes are sent before the interrupted ones are queued again',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.env.afterIteration(() => {',
     to: '((action) => action())(() => {',
     ...QUESTION,
@@ -394,7 +394,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'resent-writes-queue-last',
     description: 'resent writes follow those that were called later',
-    file: 'library/request-queue',
+    file: 'client/library/request-queue',
     from: 'a.order - b.order',
     to: '0',
     ...QUESTION,
@@ -405,7 +405,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'replay-without-opt-in',
     description: 'a stock client gets the offer, and its notices',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'request?.wantsReplay === true && ',
     to: '',
     ...REPLAY,
@@ -413,7 +413,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'replay-offered-to-local-session',
     description: 'a session that cannot move gets the offer',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: ' && this.host.localSessions?.has(id) !== true',
     to: '',
     ...REPLAY,
@@ -421,7 +421,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'replay-always-offered',
     description: 'a handshake offers replays that the ensemble does not support',
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'wantsReplay && this.host.canReplay',
     to: 'wantsReplay',
     ...REPLAY,
@@ -429,7 +429,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'question-always-answered',
     description: 'a server returns replies under a leader that has no fence',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: ' || !this.host.canReplay',
     to: '',
     ...REPLAY,
@@ -469,7 +469,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'support-not-passed-on',
     description: 'a server offers replays whatever its core has learned',
-    file: 'runtime/peer-runtime',
+    file: 'server/runtime/peer-runtime',
     from: 'setReplay(this.zab.canReplay)',
     to: 'setReplay(true)',
     ...WHOLE_SERVER,
@@ -477,7 +477,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'clients-not-notified',
     description: 'connected clients keep an offer that is withdrawn',
-    file: 'sessions/client-service',
+    file: 'server/sessions/client-service',
     from: 'session.announceReplay(canReplay);',
     to: ';',
     ...REPLAY,
@@ -485,7 +485,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'stock-client-notified',
     description: 'a stock client gets a ping reply that it did not ask for',
-    file: 'sessions/client-session',
+    file: 'server/sessions/client-session',
     from: 'announceReplay(canReplay: boolean): void {',
     to: 'announceReplay(canReplay: boolean): void { this.wantsReplay = true;',
     ...REPLAY,
@@ -493,7 +493,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'client-ignores-notice',
     description: 'a client keeps the offer of its handshake',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.canReplay = body.boolean();',
     to: ';',
     ...QUESTION,
@@ -501,7 +501,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'client-assumes-offer',
     description: 'a client asks a server that has not offered replays',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'response.canReplay ?? false',
     to: 'true',
     ...QUESTION,
@@ -509,7 +509,7 @@ export const REPLAY_BUGS: readonly Bug[] = [
   {
     name: 'unfenced-write-resent',
     description: 'a client asks about a write that went to a server without a fence',
-    file: 'client/zookeeper-session',
+    file: 'client/session/zookeeper-session',
     from: 'this.canReplay && this.closing === undefined',
     to: 'this.closing === undefined',
     ...QUESTION,

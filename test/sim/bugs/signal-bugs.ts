@@ -10,7 +10,7 @@ export const SIGNAL_BUGS: readonly Bug[] = [
     name: 'quorum-overrides-a-critical-reading',
     description:
       'a server rejoins with a critical reading because the others have no leader without it',
-    file: 'runtime/board/rejoin-backoff',
+    file: 'server/runtime/board/rejoin-backoff',
     from: 'if (critical !== undefined) {',
     to: 'if (critical !== undefined && othersHaveLeader() !== false) {',
     narrow: sharedFaultPlan,
@@ -19,7 +19,7 @@ export const SIGNAL_BUGS: readonly Bug[] = [
   {
     name: 'reboot-forgets-a-critical-reading',
     description: 'a server without a recorded fault joins before it has read its sensors',
-    file: 'runtime/board/board-monitor',
+    file: 'server/runtime/board/board-monitor',
     from: 'halt === null && source?.isClear !== false',
     to: 'halt === null',
     narrow: sharedFaultPlan,

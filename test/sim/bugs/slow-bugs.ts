@@ -60,7 +60,7 @@ export const SLOW_BUGS: readonly Bug[] = [
     to: 'if (false)',
     // On a slow link, the learner also fails to renew its sessions, and so closes them.
     extraPatch: {
-      file: 'sessions/expiry-guard',
+      file: 'server/sessions/expiry-guard',
       from: 'upstream?.confirmTouch?.(this) !== true',
       to: 'true',
     },

@@ -20,7 +20,7 @@ function unplugged(
 }
 
 const NOTHING_WITHHELD = {
-  file: 'sessions/client-session',
+  file: 'server/sessions/client-session',
   from: 'this.isWithheld ||= this.expiryGuard.isInDoubt',
   to: '',
 };
@@ -29,7 +29,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'unasked-ping-replies',
     description: 'a client that pairs replies by order gets a ping reply without a ping',
-    file: 'sessions/keep-alive',
+    file: 'server/sessions/keep-alive',
     from: '!session.isOptedIn',
     to: 'false',
     ...inEpisode('stalledCards', 5),
@@ -37,7 +37,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'held-ping-overtaken',
     description: 'a client that pairs replies by order takes a later reply for that to its ping',
-    file: 'sessions/session-replies',
+    file: 'server/sessions/session-replies',
     from: 'this.releasePings();',
     to: '',
     extraPatch: NOTHING_WITHHELD,
@@ -53,7 +53,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'leader-confirms-its-own-clients',
     description: 'a stalling leader without a quorum keeps reassuring its lock holders',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'this.options.proposer.isOnlyVoter',
     to: 'true',
     ...unplugged('leader'),
@@ -61,7 +61,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'leader-confirms-reported-touches',
     description: 'a follower that is cut off with the leader keeps reassuring its lock holders',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'this.awaitQuorum(link, true, () => respond(false))',
     to: 'respond(false)',
     ...unplugged('follower of a stalling leader'),
@@ -69,7 +69,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'session-resumed-without-a-quorum',
     description: 'a holder reconnects to a deposed leader, and trusts its lock again',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'this.awaitQuorum(origin, false, () => respond(true))',
     to: 'respond(true)',
     ...unplugged('leader'),
@@ -77,7 +77,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'equal-xids-confused',
     description: "kazoo's write gets the result of an abandoned one with the same xid",
-    file: 'sessions/handshake',
+    file: 'server/sessions/handshake',
     from: 'client.session.resumedAtSid = this.options.sid;',
     to: ';',
     ...inEpisode('strandedWrite', 5),
@@ -85,7 +85,7 @@ export const STOCK_CLIENT_BUGS: readonly Bug[] = [
   {
     name: 'holder-writes-in-the-next-session',
     description: "a disconnected holder's write takes effect after its lock has passed on",
-    file: 'library/connection',
+    file: 'client/library/connection',
     from: 'sessionForWrite(this.holders, this.env.nowMs())',
     to: 'undefined',
     ...inEpisode('lostHolder', 5),

@@ -41,7 +41,7 @@ export const SYNC_REQUEST_BUGS: readonly Bug[] = [
   {
     name: 'sync-of-expired-session-confirmed',
     description: 'a sync is answered while the expiry of its session is queued',
-    file: 'proposals/leader-service',
+    file: 'server/proposals/leader-service',
     from: 'this.closeIfExpired(session);\n',
     to: '\n',
     test: 'scenario/sessions.test',
@@ -59,7 +59,7 @@ export const SYNC_REQUEST_BUGS: readonly Bug[] = [
   {
     name: 'renewal-overtakes-expiry',
     description: 'a session is renewed while its expiry waits for the disks',
-    file: 'proposals/leader-sessions',
+    file: 'server/proposals/leader-sessions',
     from: 'has(session) && this.touch(session)',
     to: 'has(session) && (this.touch(session), true)',
     test: 'unit/proposals/leader-sessions.test',
@@ -68,7 +68,7 @@ export const SYNC_REQUEST_BUGS: readonly Bug[] = [
   {
     name: 'new-leader-shortens-sessions',
     description: 'a new leader does not give sessions their full timeout',
-    file: 'proposals/leader-sessions',
+    file: 'server/proposals/leader-sessions',
     from: 'this.tracker.track(id, timeoutMs, nowMs);',
     to: 'this.tracker.track(id, timeoutMs, nowMs - timeoutMs);',
     narrow: deposedLeader,

@@ -46,7 +46,7 @@ export const TRANSFER_BUGS: readonly Bug[] = [
   {
     name: 'preference-moves-within-the-domain',
     description: 'the voters in the preferred domain pass leadership to each other',
-    file: 'runtime/board/preferred-leader',
+    file: 'server/runtime/board/preferred-leader',
     from: 'zab.leading === null || this.isInside',
     to: 'zab.leading === null',
     narrow: preferencePlan([1, 2]),

@@ -8,7 +8,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'dead-voter-removed',
     description: 'a swap removes the dead voter from the members',
-    file: 'runtime/board/automatic-voters',
+    file: 'server/runtime/board/automatic-voters',
     from: '.map((server) => withNewRole',
     to: '.filter(({ sid }) => sid !== change.demoted[0]?.sid).map((server) => withNewRole',
     ...inScenario('a voter hears the others, but is not heard'),
@@ -29,7 +29,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'swap-in-two-steps',
     description: 'a swap only promotes, and leaves an even number of voters',
-    file: 'runtime/board/automatic-voters',
+    file: 'server/runtime/board/automatic-voters',
     from: 'return demoted.some(',
     to: 'return promoted.length === 0 && demoted.some(',
     ...inScenario('seven boards are unplugged down to two'),
@@ -50,7 +50,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'voter-dead-at-once',
     description: 'a voter is replaced without the delay',
-    file: 'runtime/board/member-timers',
+    file: 'server/runtime/board/member-timers',
     from: 'this.missingSinceMs >= this.config.delayMs',
     to: 'this.missingSinceMs >= 0',
     ...inScenario('a board flaps, each time for less than the delay'),
@@ -58,7 +58,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'delay-predates-the-leader',
     description: 'a new leader counts the delay from before its term',
-    file: 'runtime/board/member-timers',
+    file: 'server/runtime/board/member-timers',
     from: 'this.missingSinceMs ??= nowMs',
     to: 'this.missingSinceMs ??= previous ? nowMs : 0',
     ...inScenario('the leader and a follower reboot within the delay'),
@@ -74,7 +74,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'standby-not-synchronized',
     description: 'an observer is promoted as soon as it connects',
-    file: 'runtime/board/member-timers',
+    file: 'server/runtime/board/member-timers',
     from: 'this.nowMs) < this.standbyMs',
     to: 'this.nowMs) < 0',
     ...inScenario('the standby lags'),
@@ -82,16 +82,16 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'standby-without-a-vote',
     description: 'a wiped observer is promoted before it has its vote',
-    file: 'runtime/board/member-timers',
+    file: 'server/runtime/board/member-timers',
     from: '!report.voting.hasVote',
     to: 'false',
-    extraPatch: { file: 'runtime/role-service', from: 'voters.max > 0', to: 'false' },
+    extraPatch: { file: 'server/runtime/role-service', from: 'voters.max > 0', to: 'false' },
     ...inScenario('the standby of an idle ensemble is wiped'),
   },
   {
     name: 'standby-not-probed',
     description: 'an observer that nobody can dial is promoted',
-    file: 'runtime/board/automatic-voters',
+    file: 'server/runtime/board/automatic-voters',
     from: 'member.probe = { problem,',
     to: "member.probe = { problem: '',",
     ...inScenario('the standby is firewalled'),
@@ -99,7 +99,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'standby-with-damage',
     description: 'an observer with damaged data is promoted',
-    file: 'runtime/board/member-timers',
+    file: 'server/runtime/board/member-timers',
     from: 'report.dataProblem !== undefined',
     to: 'false',
     ...inScenario('the standby has damaged data'),
@@ -107,7 +107,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'ineligible-standby',
     description: 'picket.voters.eligible=false is ignored',
-    file: 'runtime/board/voter-reports',
+    file: 'server/runtime/board/voter-reports',
     from: 'max, isEligible, hasVote',
     to: 'max, isEligible: true, hasVote',
     ...inScenario('the observers are ineligible or not upgraded'),
@@ -115,7 +115,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'outdated-standby',
     description: 'an observer without picket.voters is promoted',
-    file: 'runtime/board/voter-reports',
+    file: 'server/runtime/board/voter-reports',
     from: 'const { max, isEligible } = config.voters;',
     to: 'const { isEligible } = config.voters, max = 3;',
     ...inScenario('the observers are ineligible or not upgraded'),
@@ -123,7 +123,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'no-pause-for-outdated-voter',
     description: 'the voters change although one lacks picket.voters',
-    file: 'runtime/board/automatic-voters',
+    file: 'server/runtime/board/automatic-voters',
     from: 'differing.length > 0',
     to: 'false',
     ...inScenario('the leader or a follower is not upgraded'),
@@ -139,7 +139,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'health-swap-at-once',
     description: 'a voter is swapped as soon as it is degraded',
-    file: 'runtime/board/member-timers',
+    file: 'server/runtime/board/member-timers',
     from: "isSustained ? 'failing' : 'degraded'",
     to: "'failing'",
     ...inScenario('two voters stay hot'),
@@ -163,7 +163,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'standby-waits-out-its-backoff',
     description: 'a halted standby stays out while a voter is dead',
-    file: 'runtime/board/rejoin-backoff',
+    file: 'server/runtime/board/rejoin-backoff',
     from: 'isStandbyNeeded?.(Number.isFinite(recoveredInMs)) === true',
     to: 'false',
     ...inScenario('the voltage dips on all boards, and two voters die in turn'),
@@ -171,7 +171,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'standby-returns-only-for-the-last-failure',
     description: 'a recovered standby stays out while five voters have one dead',
-    file: 'runtime/board/board-monitor',
+    file: 'server/runtime/board/board-monitor',
     from: 'return isBoardHealthy &&',
     to: 'return false &&',
     ...inScenario('one of five voters dies after the standby has recovered'),
@@ -187,7 +187,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'volatile-standby',
     description: 'a standby on volatile storage is promoted',
-    file: 'runtime/board/automatic-voters',
+    file: 'server/runtime/board/automatic-voters',
     from: 'else if (isVolatile)',
     to: 'else if (false)',
     ...inScenario('one standby is volatile, and a blackout follows a swap'),
@@ -211,7 +211,7 @@ export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'no-standby-without-disks',
     description: 'an ensemble without any disk never replaces a voter',
-    file: 'runtime/board/automatic-voters',
+    file: 'server/runtime/board/automatic-voters',
     from: 'hasDisks && ',
     to: '',
     ...inScenario('all boards are volatile'),

@@ -4,16 +4,19 @@
  * reader, so it samples only some acknowledgments.
  */
 import path from 'node:path';
-import { buildQuorumVerifier } from '../../../node/config/config-text.ts';
+import { buildQuorumVerifier } from '../../../node/common/config/config-text.ts';
 import { InvariantError } from '../../../node/core/invariant.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import type { QuorumVerifier } from '../../../node/core/zab/quorum-verifier.ts';
 import { epochOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { isWrite } from '../../../node/lab/checkers/attribution.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { Operation } from '../../../node/lab/clients/history.ts';
-import { type JournalHistory, readJournal } from '../../../node/log/journal/journal-reader.ts';
+import {
+  type JournalHistory,
+  readJournal,
+} from '../../../node/storage/log/journal/journal-reader.ts';
+import { isWrite } from '../../../node/tools/lab/checkers/attribution.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import type { Operation } from '../../../node/tools/lab/clients/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimDrive } from '../world/sim-drive.ts';
 import type { Checker, CheckerContext } from './checker.ts';

@@ -6,7 +6,7 @@
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { counterOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker } from './checker.ts';
 

@@ -7,8 +7,8 @@ import type { Incarnation } from '../../../firmware-host/host/incarnation-tracke
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
-import type { ClientHistory, Operation } from '../../../node/lab/clients/history.ts';
-import type { AppliedTxn } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/storage/replica/replica.ts';
+import type { ClientHistory, Operation } from '../../../node/tools/lab/clients/history.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import type { Plan } from '../plan.ts';
 import type { SimBoard } from '../world/sim-board.ts';

@@ -3,7 +3,7 @@
  * power, even if the ensemble has no quorum without it.
  */
 import type { Input } from '../../../node/core/zab/inputs.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 

@@ -6,9 +6,9 @@
 import { crc32 } from 'node:zlib';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { decodeCached } from '../../../node/lab/checkers/attribution.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { AppliedTxn } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/storage/replica/replica.ts';
+import { decodeCached } from '../../../node/tools/lab/checkers/attribution.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
 import type { Checker } from './checker.ts';

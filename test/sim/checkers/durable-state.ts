@@ -14,7 +14,7 @@ import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import type { VoterList } from '../../../node/core/zab/voter-list.ts';
 import { counterOf, epochOf, formatZxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimDrive } from '../world/sim-drive.ts';
 import { readFlushed } from './acked-durable.ts';

@@ -4,9 +4,9 @@
  * a live server.
  */
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { attributeTransactions } from '../../../node/lab/checkers/attribution.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { ConnectionLoss, Operation } from '../../../node/lab/clients/history.ts';
+import { attributeTransactions } from '../../../node/tools/lab/checkers/attribution.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import type { ConnectionLoss, Operation } from '../../../node/tools/lab/clients/history.ts';
 import { addressOf } from '../ensemble.ts';
 import type { Fault, Plan } from '../plan.ts';
 import type { SimBoard } from '../world/sim-board.ts';

@@ -3,7 +3,7 @@
  * boards serve soon after the last one.
  */
 
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'relief';

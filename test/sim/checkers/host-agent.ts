@@ -3,7 +3,7 @@
  * and never kills a server that is healthy or merely busy.
  */
 import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker } from './checker.ts';
 

@@ -4,7 +4,7 @@
  */
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 

@@ -6,8 +6,8 @@
  */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { Operation } from '../../../node/lab/clients/history.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import type { Operation } from '../../../node/tools/lab/clients/history.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import { type Interval, linearize, type Spec } from './wing-gong.ts';
 

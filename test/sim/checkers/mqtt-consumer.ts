@@ -3,10 +3,10 @@
  * earlier ones have built, and only a reload may skip events.
  */
 import { parentOf } from '../../../node/core/tree/path.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { ChangeFeed } from '../../../node/mqtt/subscriber/change-feed.ts';
-import type { Change, TreeChange, Znode } from '../../../node/mqtt/subscriber/mqtt-api.ts';
-import type { TreeFollower } from '../../../node/mqtt/subscriber/tree-follower.ts';
+import { ChangeFeed } from '../../../node/server/mqtt/subscriber/change-feed.ts';
+import type { Change, TreeChange, Znode } from '../../../node/server/mqtt/subscriber/mqtt-api.ts';
+import type { TreeFollower } from '../../../node/server/mqtt/subscriber/tree-follower.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { SimSubscriber, type SubscriberOptions } from '../world/sim-subscriber.ts';
 
 const STEP_MS = 50;

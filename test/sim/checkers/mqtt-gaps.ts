@@ -4,8 +4,8 @@
  * join late, lose bursts of messages, or get the cursor before the events that it names.
  */
 import type { Prng } from '../../../node/core/prng.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { PathFilter } from '../../../node/mqtt/path-filter.ts';
+import { PathFilter } from '../../../node/server/mqtt/path-filter.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { ReceivedEvent } from '../../helpers/mqtt/mqtt.ts';
 import { RuleSubscriber } from '../../helpers/mqtt/subscriber-rule.ts';
 import type { SimBroker } from '../world/sim-broker.ts';

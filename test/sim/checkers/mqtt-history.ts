@@ -3,10 +3,10 @@ import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import { AclBit, isAllowed } from '../../../node/lab/checkers/access-model.ts';
-import { ANONYMOUS } from '../../../node/lab/clients/identity.ts';
-import type { PathFilter } from '../../../node/mqtt/path-filter.ts';
-import { type ChangeKind, Replica } from '../../../node/replica/replica.ts';
+import type { PathFilter } from '../../../node/server/mqtt/path-filter.ts';
+import { type ChangeKind, Replica } from '../../../node/storage/replica/replica.ts';
+import { AclBit, isAllowed } from '../../../node/tools/lab/checkers/access-model.ts';
+import { ANONYMOUS } from '../../../node/tools/lab/clients/identity.ts';
 
 /** A change, and the znode after it. */
 export interface Revision {

@@ -7,8 +7,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { LockReader } from '../../../node/core/locks/lock-reader.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Znode } from '../../../node/core/tree/table/znode.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { PathFilter } from '../../../node/mqtt/path-filter.ts';
+import { PathFilter } from '../../../node/server/mqtt/path-filter.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { BridgeSettings } from '../world/sim-broker.ts';
 import { isPublic } from './mqtt-history.ts';
 

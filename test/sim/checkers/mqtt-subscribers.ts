@@ -10,14 +10,15 @@
  * No page has an excluded path or the data of a private znode. An event also lacks its data if the
  * znode was private at any time between the commit and the sender's last transaction.
  */
+
+import { fieldOf } from '../../../node/common/formats/json.ts';
 import { isInSubtree } from '../../../node/core/tree/path.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { fieldOf } from '../../../node/formats/json.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { type ChainPosition, endOf, isAfter } from '../../../node/mqtt/event-chain.ts';
-import { PathFilter } from '../../../node/mqtt/path-filter.ts';
-import type { Change, Position, Znode } from '../../../node/mqtt/subscriber/mqtt-api.ts';
-import type { TreeFollower } from '../../../node/mqtt/subscriber/tree-follower.ts';
+import { type ChainPosition, endOf, isAfter } from '../../../node/server/mqtt/event-chain.ts';
+import { PathFilter } from '../../../node/server/mqtt/path-filter.ts';
+import type { Change, Position, Znode } from '../../../node/server/mqtt/subscriber/mqtt-api.ts';
+import type { TreeFollower } from '../../../node/server/mqtt/subscriber/tree-follower.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { STREAM } from '../ensemble.ts';
 import { QUIET_PATH } from '../workload.ts';
 import type { SimBroker } from '../world/sim-broker.ts';

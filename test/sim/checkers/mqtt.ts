@@ -10,8 +10,8 @@
  */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { PathFilter } from '../../../node/mqtt/path-filter.ts';
+import { PathFilter } from '../../../node/server/mqtt/path-filter.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { STREAM } from '../ensemble.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
 import type { Checker, CheckerContext } from './checker.ts';

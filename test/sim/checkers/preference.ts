@@ -9,7 +9,7 @@
 import { isPreferenceReason } from '../../../node/core/boards/leader-preference.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { PreferenceSetup } from '../preference-plans.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, CheckerContext } from './checker.ts';

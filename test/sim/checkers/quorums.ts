@@ -10,7 +10,7 @@ import type { Output } from '../../../node/core/zab/outputs.ts';
 import type { ZabPeer } from '../../../node/core/zab/peer.ts';
 import { parseVoterList, type VoterList } from '../../../node/core/zab/voter-list.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker } from './checker.ts';
 

@@ -6,7 +6,7 @@
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import { parentOf, type ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
+import { parentOf, type ZnodeModel } from '../../../node/tools/lab/checkers/znode-model.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 
 const ROOT = '/zookeeper/quota';

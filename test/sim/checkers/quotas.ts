@@ -3,8 +3,8 @@
  * recovery, after a snapshot from the leader, periodically and at the end.
  */
 import type { Znode } from '../../../node/core/tree/table/znode.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { AppliedTxn } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/storage/replica/replica.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 

@@ -22,8 +22,8 @@ import { configurationIn } from '../../../node/core/zab/membership/reconfig-txn.
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import type { QuorumVerifier } from '../../../node/core/zab/quorum-verifier.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { ClientHistory } from '../../../node/lab/clients/history.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import type { ClientHistory } from '../../../node/tools/lab/clients/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import { isOnAnyDrive } from './acked-durable.ts';
 import type { Agreement } from './agreement.ts';

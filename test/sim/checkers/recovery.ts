@@ -2,7 +2,7 @@
  * If the only faults are those of link-faults.ts, one at a time, then a leader and all live voters
  * serve again by each deadline. A duplicate server is reported and does not disturb the original.
  */
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Deadline } from '../link-faults.ts';
 import { LINK_KINDS } from '../link-plans.ts';
 import type { Checker, CheckerContext } from './checker.ts';

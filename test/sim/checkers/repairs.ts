@@ -8,7 +8,7 @@
  * - Damage remains in the end only if one of these rules forbids a repair.
  */
 import { sidsWithRole } from '../../../node/core/zab/membership/configuration.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimDrive } from '../world/sim-drive.ts';

@@ -7,15 +7,15 @@
 import { statOf } from '../../../node/core/tree/table/znode.ts';
 import type { TxnHeader } from '../../../node/core/tree/txn.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
-import { isSameData } from '../../../node/lab/checkers/attribution.ts';
-import { checkClientOrder } from '../../../node/lab/checkers/client-order.ts';
+import { isSameData } from '../../../node/tools/lab/checkers/attribution.ts';
+import { checkClientOrder } from '../../../node/tools/lab/checkers/client-order.ts';
 import {
   describeStatDifference,
   ResponseChecker,
   RULE,
-} from '../../../node/lab/checkers/responses.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
+} from '../../../node/tools/lab/checkers/responses.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import { ZnodeModel } from '../../../node/tools/lab/checkers/znode-model.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
 import type { Checker, CheckerContext } from './checker.ts';

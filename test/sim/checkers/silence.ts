@@ -3,7 +3,7 @@
  * disk. It may only close its connections.
  */
 
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimMachine } from '../world/sim-machine.ts';
 import type { Checker } from './checker.ts';

@@ -7,7 +7,7 @@
  */
 import { toleratedFailures } from '../../../node/core/boards/spare.ts';
 import type { QuorumVerifier } from '../../../node/core/zab/quorum-verifier.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { VotersSetup } from '../self-care/setup.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import { ROOM_CELSIUS } from '../world/sim-sensors.ts';

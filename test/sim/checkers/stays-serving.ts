@@ -4,7 +4,7 @@
  * that no timeout outlasts may cause an election, which must be short.
  */
 import { CAP_MS } from '../../../node/core/zab/adaptive-timeout.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { ADAPTATION_MS, needsAdaptation, SLOW_KINDS } from '../slow-faults.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 

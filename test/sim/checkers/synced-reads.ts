@@ -8,9 +8,9 @@
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SYNC_CONFIRMED_PATH } from '../../../node/core/request/sync-probe.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { SessionRecord } from '../../../node/lab/clients/history.ts';
-import type { AppliedTxn } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/storage/replica/replica.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import type { SessionRecord } from '../../../node/tools/lab/clients/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Renewal } from '../world/sim-client.ts';
 import type { Checker, CheckerContext } from './checker.ts';

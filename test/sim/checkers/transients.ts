@@ -6,8 +6,8 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { ownerKind } from '../../../node/core/tree/owner.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { AppliedTxn } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/storage/replica/replica.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 

@@ -10,14 +10,14 @@
  * - After the faults, the changes stop, with as many voters as the boards allow.
  */
 
+import { decodeTxn } from '../../../node/common/jute/txns.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { type Membership, sidsWithRole } from '../../../node/core/zab/membership/configuration.ts';
 import { configurationIn } from '../../../node/core/zab/membership/reconfig-txn.ts';
 import { formatServerLine } from '../../../node/core/zab/membership/server-line.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import { decodeTxn } from '../../../node/jute/txns.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { VotersSetup } from '../self-care/setup.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import { ROOM_CELSIUS } from '../world/sim-sensors.ts';

@@ -1,11 +1,11 @@
 /** Lists the ways to damage a data directory, and what a start needs from each of its files. */
 import path from 'node:path';
 import { Prng } from '../../../node/core/prng.ts';
-import { findJournal, readSegment } from '../../../node/log/journal/journal-files.ts';
-import { RecordType } from '../../../node/log/journal/record.ts';
-import { decodeRecord } from '../../../node/log/journal/record-body.ts';
-import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
-import { snapshotZxid } from '../../../node/log/snapshots/snapshot-format.ts';
+import { findJournal, readSegment } from '../../../node/storage/log/journal/journal-files.ts';
+import { RecordType } from '../../../node/storage/log/journal/record.ts';
+import { decodeRecord } from '../../../node/storage/log/journal/record-body.ts';
+import { scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
+import { snapshotZxid } from '../../../node/storage/log/snapshots/snapshot-format.ts';
 import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 export interface Damage {

@@ -1,5 +1,5 @@
 /** The parts of a plan that describe repair, scrubbing and automatic voters. */
-import type { PeerConfig, RepairConfig } from '../../../node/config/peer-config.ts';
+import type { PeerConfig, RepairConfig } from '../../../node/common/config/peer-config.ts';
 import type { Strike } from '../reconfig-faults.ts';
 import type { DamagedPart } from '../world/bit-rot.ts';
 

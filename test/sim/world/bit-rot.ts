@@ -3,13 +3,13 @@
  * is damaged only once the end mark covers it, because it would otherwise look like a torn tail.
  */
 import path from 'node:path';
-import type { PeerConfig } from '../../../node/config/peer-config.ts';
-import { readEndMark } from '../../../node/log/journal/end-mark.ts';
-import { findJournal, readSegment } from '../../../node/log/journal/journal-files.ts';
-import { RecordType } from '../../../node/log/journal/record.ts';
-import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
-import { readRepairFence } from '../../../node/log/repair-fence.ts';
-import { snapshotZxid } from '../../../node/log/snapshots/snapshot-format.ts';
+import type { PeerConfig } from '../../../node/common/config/peer-config.ts';
+import { readEndMark } from '../../../node/storage/log/journal/end-mark.ts';
+import { findJournal, readSegment } from '../../../node/storage/log/journal/journal-files.ts';
+import { RecordType } from '../../../node/storage/log/journal/record.ts';
+import { scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
+import { readRepairFence } from '../../../node/storage/log/repair-fence.ts';
+import { snapshotZxid } from '../../../node/storage/log/snapshots/snapshot-format.ts';
 import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { SECTOR_BYTES } from '../../helpers/storage/sim-inode.ts';
 

@@ -1,12 +1,12 @@
 /** A machine that runs the library or a stock client, with its own clock, randomness and network. */
 import { EventEmitter } from 'node:events';
-import type { Environment } from '../../../node/client/environment.ts';
-import type { Dial } from '../../../node/client/transport.ts';
+import type { Client, ConnectOptions } from '../../../node/client/library/api.ts';
+import { LibraryClient } from '../../../node/client/library/client.ts';
+import { Connection } from '../../../node/client/library/connection.ts';
+import type { Environment } from '../../../node/client/session/environment.ts';
+import type { Dial } from '../../../node/client/session/transport.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { Client, ConnectOptions } from '../../../node/library/api.ts';
-import { LibraryClient } from '../../../node/library/client.ts';
-import { Connection } from '../../../node/library/connection.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { SimMachine } from './sim-machine.ts';
 

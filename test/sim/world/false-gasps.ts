@@ -3,7 +3,7 @@
  * delayed, repeated, lost, or replayed after the server has restarted (`recorded`).
  */
 import type { Prng } from '../../../node/core/prng.ts';
-import { decodeGasp, encodeGasp, type Gasp } from '../../../node/net/peer/gasp-port.ts';
+import { decodeGasp, encodeGasp, type Gasp } from '../../../node/server/net/peer/gasp-port.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { CLUSTER_KEY, type SimBoard } from './sim-board.ts';
 import type { Datagram, SimNetwork } from './sim-network.ts';

@@ -1,7 +1,7 @@
 /** The host agents of all boards, and the supervisor, which is connected to two of them. */
 import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import { encodeGasp } from '../../../node/net/peer/gasp-port.ts';
+import { encodeGasp } from '../../../node/server/net/peer/gasp-port.ts';
 import { type CableFault, SerialCable } from './serial-cable.ts';
 import { CLUSTER_KEY, type SimBoard } from './sim-board.ts';
 import { type HostAgentFault, SimHostAgent } from './sim-host-agent.ts';

@@ -3,13 +3,13 @@
  * killed, powered off, frozen and given another disk.
  */
 
-import type { PeerConfig } from '../../../node/config/peer-config.ts';
+import type { PeerConfig } from '../../../node/common/config/peer-config.ts';
 import type { ServerStats } from '../../../node/core/boards/server-stats.ts';
 import { InvariantError } from '../../../node/core/invariant.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { RejoinTimeouts } from '../../../node/runtime/board/rejoin-backoff.ts';
-import type { PeerHooks, PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
-import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
+import type { RejoinTimeouts } from '../../../node/server/runtime/board/rejoin-backoff.ts';
+import type { PeerHooks, PeerRuntimeOptions } from '../../../node/server/runtime/peer-options.ts';
+import { PeerRuntime } from '../../../node/server/runtime/peer-runtime.ts';
 import { FakeFaultStore } from '../../helpers/boards/fake-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimCrash, type SimDisk } from '../../helpers/storage/sim-disk.ts';

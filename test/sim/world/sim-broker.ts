@@ -6,14 +6,14 @@
  * address moves to an empty broker, at random or when the leader dies.
  */
 import type { Prng } from '../../../node/core/prng.ts';
-import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import type { BrokerLink, LinkEvents, Payload } from '../../../node/mqtt/broker-link.ts';
-import { CatchUpService } from '../../../node/mqtt/catch-up/catch-up-service.ts';
-import type { PublishedHistory } from '../../../node/mqtt/catch-up/pages.ts';
-import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
-import { LockTopics } from '../../../node/mqtt/lock-topics.ts';
-import { ChangeNumbering, treeSource } from '../../../node/mqtt/peer-bridge.ts';
-import type { PeerHooks } from '../../../node/runtime/peer-options.ts';
+import { MqttBridge, type MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import type { BrokerLink, LinkEvents, Payload } from '../../../node/server/mqtt/broker-link.ts';
+import { CatchUpService } from '../../../node/server/mqtt/catch-up/catch-up-service.ts';
+import type { PublishedHistory } from '../../../node/server/mqtt/catch-up/pages.ts';
+import { BRIDGE_LIMITS } from '../../../node/server/mqtt/limits.ts';
+import { LockTopics } from '../../../node/server/mqtt/lock-topics.ts';
+import { ChangeNumbering, treeSource } from '../../../node/server/mqtt/peer-bridge.ts';
+import type { PeerHooks } from '../../../node/server/runtime/peer-options.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import type { Plan } from '../plan.ts';
 import { QUIET_PATH } from '../workload.ts';

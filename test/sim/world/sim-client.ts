@@ -1,19 +1,19 @@
 /** The lab's recording client on a simulated machine. It can also renew a lease. */
 import { EventEmitter } from 'node:events';
-import type { Transport } from '../../../node/client/transport.ts';
-import { RENEWAL } from '../../../node/client/zookeeper-session.ts';
+import type { Transport } from '../../../node/client/session/transport.ts';
+import { RENEWAL } from '../../../node/client/session/zookeeper-session.ts';
+import { encodeLengthPrefixed } from '../../../node/common/formats/frames.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
+import { encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { SYNC_CONFIRMED_PATH } from '../../../node/core/request/sync-probe.ts';
-import { encodeLengthPrefixed } from '../../../node/formats/frames.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
-import type { Operation } from '../../../node/lab/clients/history.ts';
+import type { Operation } from '../../../node/tools/lab/clients/history.ts';
 import {
   RecordingClient,
   type RecordingClientOptions,
-} from '../../../node/lab/clients/recording-client.ts';
+} from '../../../node/tools/lab/clients/recording-client.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 import { SimMachine } from './sim-machine.ts';
 import type { SimNetwork } from './sim-network.ts';

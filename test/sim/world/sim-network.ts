@@ -11,7 +11,7 @@ import type {
   Network,
   Server,
   Socket,
-} from '../../../node/net/network.ts';
+} from '../../../node/server/net/network.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimLink } from './sim-link.ts';
 import type { SimMachine } from './sim-machine.ts';

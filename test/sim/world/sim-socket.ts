@@ -5,7 +5,7 @@
  * nothing.
  */
 import { EventEmitter } from 'node:events';
-import type { Socket } from '../../../node/net/network.ts';
+import type { Socket } from '../../../node/server/net/network.ts';
 import type { SimMachine } from './sim-machine.ts';
 
 /** Bytes that the kernels buffer before a write must wait. */

@@ -3,9 +3,9 @@
  * are healed, it disconnects, and messages in both directions are lost, late or duplicated.
  */
 import type { Prng } from '../../../node/core/prng.ts';
-import { PAGE_BYTES_MIN } from '../../../node/mqtt/catch-up/protocol.ts';
-import type { FollowOptions } from '../../../node/mqtt/subscriber/mqtt-api.ts';
-import { TICK_MS, TreeFollower } from '../../../node/mqtt/subscriber/tree-follower.ts';
+import { PAGE_BYTES_MIN } from '../../../node/server/mqtt/catch-up/protocol.ts';
+import type { FollowOptions } from '../../../node/server/mqtt/subscriber/mqtt-api.ts';
+import { TICK_MS, TreeFollower } from '../../../node/server/mqtt/subscriber/tree-follower.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 import { QUIET_PATH } from '../workload.ts';
 import { type BrokerClient, CATCH_UP, matches, type SimBroker } from './sim-broker.ts';

@@ -1,22 +1,22 @@
 /** A model of how ZooKeeper's stock clients ping, time out, number requests and pair replies. */
-import type { Transport } from '../../../node/client/transport.ts';
+import type { Transport } from '../../../node/client/session/transport.ts';
+import {
+  decodeConnectResponse,
+  encodeConnectRequest,
+  PASSWORD_BYTES,
+} from '../../../node/common/jute/connect.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodeReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
+import { encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import { NO_SESSION, type SessionId } from '../../../node/core/session-id.ts';
-import {
-  decodeConnectResponse,
-  encodeConnectRequest,
-  PASSWORD_BYTES,
-} from '../../../node/jute/connect.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
-import { encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
-import { decodeReplyBody, type ReplyBody } from '../../../node/lab/clients/decode-reply.ts';
+import { decodeReplyBody, type ReplyBody } from '../../../node/tools/lab/clients/decode-reply.ts';
 import type { StockName } from '../applications/setup.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import type { ClientMachine } from './client-machine.ts';

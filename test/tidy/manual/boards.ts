@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { addressOf, wrapInBoardNamespace } from '../../../node/lab/boards/virtual/network.ts';
+import { addressOf, wrapInBoardNamespace } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { killOnExit, Program, until } from '../../helpers/system/processes.ts';
 import { runCommand } from '../../helpers/system/system-commands.ts';
 

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { wrapInNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
+import { wrapInNewNetwork } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { SOFTWARE } from '../../helpers/interop/software.ts';
 import { pages, portableBlocksOf, SETTING_UP } from '../../helpers/repository/pages.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PrometheusPort } from '../../../node/admin/prometheus.ts';
+import { PrometheusPort } from '../../../node/server/admin/prometheus.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 

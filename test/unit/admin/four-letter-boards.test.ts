@@ -1,11 +1,14 @@
 /** The `brds` command and the board gauges. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { ServerView } from '../../../node/admin/view/view-types.ts';
-import { boardsView as viewFor } from '../../../node/admin/words/boards.ts';
-import { fourLetterWhitelist, runFourLetterWord } from '../../../node/admin/words/four-letter.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import type { EnsembleView } from '../../../node/core/boards/board-report.ts';
+import type { ServerView } from '../../../node/server/admin/view/view-types.ts';
+import { boardsView as viewFor } from '../../../node/server/admin/words/boards.ts';
+import {
+  fourLetterWhitelist,
+  runFourLetterWord,
+} from '../../../node/server/admin/words/four-letter.ts';
 import { parseMntr } from '../../helpers/admin/four-letter.ts';
 import { LEADER, RecordingControl } from '../../helpers/admin/server-view.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';

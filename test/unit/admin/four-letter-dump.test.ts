@@ -6,9 +6,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
-import type { ServerView } from '../../../node/admin/view/view-types.ts';
-import { fourLetterWhitelist, runFourLetterWord } from '../../../node/admin/words/four-letter.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
+import type { ServerView } from '../../../node/server/admin/view/view-types.ts';
+import {
+  fourLetterWhitelist,
+  runFourLetterWord,
+} from '../../../node/server/admin/words/four-letter.ts';
 import {
   client,
   FOLLOWER,

@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
-import type { ServerView, SummaryView } from '../../../node/admin/view/view-types.ts';
-import { processEnvironment } from '../../../node/admin/words/environment.ts';
+import type { ServerView, SummaryView } from '../../../node/server/admin/view/view-types.ts';
+import { processEnvironment } from '../../../node/server/admin/words/environment.ts';
 import {
   FOUR_LETTER_WORDS,
   fourLetterWhitelist,
   runFourLetterWord,
   unknownWordsWarning,
-} from '../../../node/admin/words/four-letter.ts';
-import { formatDouble } from '../../../node/admin/words/mntr.ts';
+} from '../../../node/server/admin/words/four-letter.ts';
+import { formatDouble } from '../../../node/server/admin/words/mntr.ts';
 import {
   APACHE_VERSION,
   client,

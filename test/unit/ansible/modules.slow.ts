@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { DEFAULT_SETTINGS } from '../../../node/management/board/backup-timer.ts';
-import { JAAS_HEADING } from '../../../node/management/board/board-users.ts';
+import { DEFAULT_SETTINGS } from '../../../node/tools/management/board/backup-timer.ts';
+import { JAAS_HEADING } from '../../../node/tools/management/board/board-users.ts';
 import { linkCollection, PYTHON, PYTHON_SKIP_REASON } from '../../helpers/commands/ansible.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';

@@ -4,13 +4,13 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { deflateSync } from 'node:zlib';
 import { snappyCompress } from 'hysnappy';
-import { adler32 } from '../../../node/apache/adler32.ts';
-import { ApacheSnapshotDamagedError } from '../../../node/apache/errors.ts';
-import { SnappyDecoder } from '../../../node/apache/snappy.ts';
-import { readApacheSnapshot } from '../../../node/apache/snapshot-file.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { TreeImage } from '../../../node/core/tree/tree-image.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+import { adler32 } from '../../../node/storage/apache/adler32.ts';
+import { ApacheSnapshotDamagedError } from '../../../node/storage/apache/errors.ts';
+import { SnappyDecoder } from '../../../node/storage/apache/snappy.ts';
+import { readApacheSnapshot } from '../../../node/storage/apache/snapshot-file.ts';
 import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
 
 test('Adler-32 matches zlib, in one piece and incrementally', () => {

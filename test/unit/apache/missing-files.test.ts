@@ -6,14 +6,17 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
-import { ApacheDataDamagedError, ApacheDataMissingError } from '../../../node/apache/errors.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import { makeZxid } from '../../../node/core/zxid.ts';
+import {
+  ApacheDataDamagedError,
+  ApacheDataMissingError,
+} from '../../../node/storage/apache/errors.ts';
 import {
   type RestoredTree,
   type RestoreOptions,
   restoreApacheTree,
-} from '../../../node/apache/restore.ts';
-import { OpCode } from '../../../node/core/request/op-code.ts';
-import { makeZxid } from '../../../node/core/zxid.ts';
+} from '../../../node/storage/apache/restore.ts';
 import { ApacheFixture, create, TIME_MS } from '../../helpers/apache/apache-files.ts';
 import { flipByte } from '../../helpers/servers/server-home.ts';
 

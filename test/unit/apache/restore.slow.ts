@@ -6,10 +6,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { ApacheDataDamagedError, NotApacheDataError } from '../../../node/apache/errors.ts';
-import { type RestoredTree, restoreApacheTree } from '../../../node/apache/restore.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
+import { ApacheDataDamagedError, NotApacheDataError } from '../../../node/storage/apache/errors.ts';
+import { type RestoredTree, restoreApacheTree } from '../../../node/storage/apache/restore.ts';
 import { ApacheFixture, create, SESSION } from '../../helpers/apache/apache-files.ts';
 import { flipByte } from '../../helpers/servers/server-home.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
-import { verifyBackup } from '../../../node/apache/backup-file.ts';
-import { ApacheSnapshot } from '../../../node/apache/write-snapshot.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
+import { verifyBackup } from '../../../node/storage/apache/backup-file.ts';
+import { ApacheSnapshot } from '../../../node/storage/apache/write-snapshot.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 it("rejects a backup whose znodes differ from the server's digest", async () => {

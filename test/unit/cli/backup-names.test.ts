@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { findExpired, nextName } from '../../../node/cli/backup/backup-names.ts';
-import { Destination } from '../../../node/cli/backup/destination.ts';
-import { UnfinishedFile } from '../../../node/cli/backup/unfinished-file.ts';
+import { findExpired, nextName } from '../../../node/tools/cli/backup/backup-names.ts';
+import { Destination } from '../../../node/tools/cli/backup/destination.ts';
+import { UnfinishedFile } from '../../../node/tools/cli/backup/unfinished-file.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const [A, B] = ['a'.repeat(16), 'b'.repeat(16)];

@@ -8,9 +8,9 @@ import {
   type BoardInspection,
   type InspectionOptions,
   inspectBoard,
-} from '../../../node/cli/board/board-inspection.ts';
-import { formatBoardReport } from '../../../node/cli/board/board-text.ts';
-import { formatPolicy } from '../../../node/cli/board/policy-lines.ts';
+} from '../../../node/tools/cli/board/board-inspection.ts';
+import { formatBoardReport } from '../../../node/tools/cli/board/board-text.ts';
+import { formatPolicy } from '../../../node/tools/cli/board/policy-lines.ts';
 import { type BoardKind, BoardTree, UPS } from '../../helpers/boards/board-tree.ts';
 import { UpsServer } from '../../helpers/boards/ups-server.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';

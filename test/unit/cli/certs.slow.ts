@@ -4,10 +4,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { describe, it } from 'node:test';
-import { type CertsOptions, updateCertificates } from '../../../node/cli/certs/certs-command.ts';
-import { certsLines } from '../../../node/cli/certs/certs-report.ts';
-import { parseCertificates } from '../../../node/cli/certs/files.ts';
-import { parseProperties } from '../../../node/config/properties.ts';
+import { parseProperties } from '../../../node/common/config/properties.ts';
+import {
+  type CertsOptions,
+  updateCertificates,
+} from '../../../node/tools/cli/certs/certs-command.ts';
+import { certsLines } from '../../../node/tools/cli/certs/certs-report.ts';
+import { parseCertificates } from '../../../node/tools/cli/certs/files.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';

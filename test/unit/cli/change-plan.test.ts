@@ -6,7 +6,7 @@ import {
   type Change,
   findRisks,
   planChange,
-} from '../../../node/management/members/change-plan.ts';
+} from '../../../node/tools/management/members/change-plan.ts';
 
 function server(sid: number, role: ServerSpec['role'] = 'participant'): ServerSpec {
   return { sid, host: `h${sid}`, quorumPort: 1, electionPort: 2, role };

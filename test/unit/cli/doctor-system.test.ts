@@ -4,10 +4,10 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
-import { systemFindings } from '../../../node/cli/doctor/system-findings.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { rankFindings } from '../../../node/core/boards/finding.ts';
-import { findDeviceNumber } from '../../../node/log/file-system.ts';
+import { findDeviceNumber } from '../../../node/storage/log/file-system.ts';
+import { systemFindings } from '../../../node/tools/cli/doctor/system-findings.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

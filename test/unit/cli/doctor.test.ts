@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { redactText } from '../../../node/cli/doctor/bundle.ts';
-import { flushFindings } from '../../../node/cli/doctor/flush-test.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { FINDING_CODES, finding, rankFindings } from '../../../node/core/boards/finding.ts';
+import { redactText } from '../../../node/tools/cli/doctor/bundle.ts';
+import { flushFindings } from '../../../node/tools/cli/doctor/flush-test.ts';
 import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command } from 'commander';
-import { createProgram } from '../../../node/cli/command-line.ts';
+import { createProgram } from '../../../node/tools/cli/command-line.ts';
 
 const withSubcommands = (it: Command): Command[] => [it, ...it.commands.flatMap(withSubcommands)];
 const options = withSubcommands(createProgram('picket', () => undefined)).flatMap((command) =>

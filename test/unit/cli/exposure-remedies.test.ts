@@ -1,10 +1,10 @@
 /** The security summary gives the commands of the package, or those of the playbooks. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { domainLines } from '../../../node/cli/check/check-command.ts';
-import { CONFIG_DEFAULT } from '../../../node/config/default-config.ts';
-import { readConfig } from '../../../node/config/load-config.ts';
-import { listExposures } from '../../../node/management/checks/exposures.ts';
+import { CONFIG_DEFAULT } from '../../../node/common/config/default-config.ts';
+import { readConfig } from '../../../node/common/config/load-config.ts';
+import { domainLines } from '../../../node/tools/cli/check/check-command.ts';
+import { listExposures } from '../../../node/tools/management/checks/exposures.ts';
 
 function summary(heading: string): string {
   const text = `${heading}\ndataDir=/d\nclientPort=2181\npicket.page=read\nskipACL=yes`;

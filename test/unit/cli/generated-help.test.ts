@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generateManPage } from '../../../deploy/debian/man-page.ts';
-import { createProgram } from '../../../node/cli/command-line.ts';
-import { flattenCommands } from '../../../node/cli/completion/command-tree.ts';
+import { createProgram } from '../../../node/tools/cli/command-line.ts';
+import { flattenCommands } from '../../../node/tools/cli/completion/command-tree.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { run } from '../../helpers/system/processes.ts';
 import { lacksPrograms } from '../../helpers/system/system-commands.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HeapGrowth } from '../../../node/cli/daemon/heap-growth.ts';
+import { HeapGrowth } from '../../../node/tools/cli/daemon/heap-growth.ts';
 
 const MIB = 1024 * 1024;
 

@@ -8,7 +8,7 @@ import {
   historyFile,
   loadHistory,
   saveHistory,
-} from '../../../node/cli/shell/history-file.ts';
+} from '../../../node/tools/cli/shell/history-file.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 let dir: string;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { picketInvocation } from '../../../node/management/command/invocation.ts';
+import { picketInvocation } from '../../../node/tools/management/command/invocation.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const root = fs.realpathSync(tempDir());

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { LatencyHistogram } from '../../../node/cli/bench/latency-histogram.ts';
 import { Prng } from '../../../node/core/prng.ts';
+import { LatencyHistogram } from '../../../node/tools/cli/bench/latency-histogram.ts';
 
 describe('LatencyHistogram', () => {
   it('matches the exact percentiles within 1%', () => {

@@ -1,12 +1,12 @@
 /** The load generator on virtual time, against a fake server. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { LoadClient, LoadEvents } from '../../../node/cli/bench/load-client.ts';
+import type { LoadClient, LoadEvents } from '../../../node/tools/cli/bench/load-client.ts';
 import {
   LoadDriver,
   type LoadResult,
   type LoadSettings,
-} from '../../../node/cli/bench/load-driver.ts';
+} from '../../../node/tools/cli/bench/load-driver.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 const SHAPE: LoadSettings = {

@@ -1,7 +1,10 @@
 /** The load generator's requests, as a server decodes them. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { LoadSession } from '../../../node/cli/bench/load-session.ts';
+import { parseConnectString } from '../../../node/client/session/connect-string.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { Request } from '../../../node/core/request/requests.ts';
+import { LoadSession } from '../../../node/tools/cli/bench/load-session.ts';
 import {
   CreateRequests,
   createMixedFactory,
@@ -9,10 +12,7 @@ import {
   createWriteFactory,
   EncodedRequests,
   type Requests,
-} from '../../../node/cli/bench/requests.ts';
-import { parseConnectString } from '../../../node/client/connect-string.ts';
-import { OpCode } from '../../../node/core/request/op-code.ts';
-import type { Request } from '../../../node/core/request/requests.ts';
+} from '../../../node/tools/cli/bench/requests.ts';
 import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 
 const PATHS = ['/load/0', '/load/1', '/load/2'];

@@ -1,12 +1,12 @@
 /** Load generator sessions against a fake server whose bytes the test controls. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { LoadSession, requestFrame } from '../../../node/cli/bench/load-session.ts';
-import { parseConnectString } from '../../../node/client/connect-string.ts';
+import { parseConnectString } from '../../../node/client/session/connect-string.ts';
+import { writeHeaderReply, writeWatcherEvent } from '../../../node/common/jute/replies.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { writeHeaderReply, writeWatcherEvent } from '../../../node/jute/replies.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+import { LoadSession, requestFrame } from '../../../node/tools/cli/bench/load-session.ts';
 import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 
 const READ = requestFrame({ type: OpCode.getData, path: '/a/17', watch: true });

@@ -6,8 +6,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { createProgram } from '../../../node/cli/command-line.ts';
-import { flattenCommands } from '../../../node/cli/completion/command-tree.ts';
+import { createProgram } from '../../../node/tools/cli/command-line.ts';
+import { flattenCommands } from '../../../node/tools/cli/completion/command-tree.ts';
 import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 
 test('--version prints the package version', async () => {

@@ -4,9 +4,9 @@ import net from 'node:net';
 import { test } from 'node:test';
 import { parseConfiguration } from '../../../node/core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../../node/core/zab/membership/server-line.ts';
-import { queryEndpoint } from '../../../node/ensemble/member-queries.ts';
-import type { EnsembleAccess } from '../../../node/management/members/ensemble-access.ts';
-import { awaitCaughtUp, awaitDialable } from '../../../node/management/members/readiness.ts';
+import { queryEndpoint } from '../../../node/server/ensemble/member-queries.ts';
+import type { EnsembleAccess } from '../../../node/tools/management/members/ensemble-access.ts';
+import { awaitCaughtUp, awaitDialable } from '../../../node/tools/management/members/readiness.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { boardsView, ensemble, FourLetterStub } from '../../helpers/boards/board-views.ts';
 

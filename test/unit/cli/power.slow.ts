@@ -6,10 +6,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { beforeEach, describe, it } from 'node:test';
 import { createCommand } from '../../../firmware-host/host/power/protocol.ts';
-import { formatOverrideCommand, isUnderSudo } from '../../../node/cli/power/power-command.ts';
+import { formatOverrideCommand, isUnderSudo } from '../../../node/tools/cli/power/power-command.ts';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-const CLI = path.join(import.meta.dirname, '../../../node/cli');
+const CLI = path.join(import.meta.dirname, '../../../node/tools/cli');
 /** The conventional uid and gid of `nobody`. */
 const NOBODY = 65_534;
 
@@ -37,7 +38,7 @@ function run(...args: readonly string[]): { code: number | null; text: string } 
 }
 
 function runPicket(...args: readonly string[]): { code: number | null; text: string } {
-  return run(path.join(CLI, 'main.js'), ...args);
+  return run(MAIN, ...args);
 }
 
 describe('picket power', () => {

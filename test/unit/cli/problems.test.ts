@@ -1,12 +1,12 @@
 /** The list of problems and the verdict that `status`, `doctor` and the web UI share. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
 import type { Advice } from '../../../node/core/boards/board-format.ts';
-import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
-import { assess } from '../../../node/ensemble/ensemble-status.ts';
-import { findProblems } from '../../../node/ensemble/health/problems.ts';
-import { judge } from '../../../node/ensemble/health/verdict.ts';
+import type { BrdsResponse } from '../../../node/server/admin/words/boards.ts';
+import { decodeBoards } from '../../../node/server/ensemble/boards-response.ts';
+import { assess } from '../../../node/server/ensemble/ensemble-status.ts';
+import { findProblems } from '../../../node/server/ensemble/health/problems.ts';
+import { judge } from '../../../node/server/ensemble/health/verdict.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 type Fields = Partial<BrdsResponse>;

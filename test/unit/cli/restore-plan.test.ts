@@ -1,14 +1,14 @@
 /** When `picket restore --manage-services` goes ahead, and with which members. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { PeerConfig } from '../../../node/common/config/peer-config.ts';
+import { parseConfiguration } from '../../../node/core/zab/membership/parse-membership.ts';
 import {
   chooseFounders,
   findOldQuorum,
   withBackupMembers,
-} from '../../../node/cli/backup/restore-plan.ts';
-import type { KnownMembers, Responses, Survivor } from '../../../node/cli/recover/survey.ts';
-import type { PeerConfig } from '../../../node/config/peer-config.ts';
-import { parseConfiguration } from '../../../node/core/zab/membership/parse-membership.ts';
+} from '../../../node/tools/cli/backup/restore-plan.ts';
+import type { KnownMembers, Responses, Survivor } from '../../../node/tools/cli/recover/survey.ts';
 
 const [OLD_ID, NEW_ID] = ['a'.repeat(16), 'b'.repeat(16)];
 

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { checkTarget } from '../../../node/cli/backup/restore-target.ts';
-import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
+import { checkTarget } from '../../../node/tools/cli/backup/restore-target.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

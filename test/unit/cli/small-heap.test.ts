@@ -3,7 +3,11 @@ import { equal, ok } from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
 import { cachedDataVersionTag, getHeapSpaceStatistics } from 'node:v8';
-import { isTestedV8, keepHeapMinimal, keepHeapSmall } from '../../../node/cli/daemon/small-heap.ts';
+import {
+  isTestedV8,
+  keepHeapMinimal,
+  keepHeapSmall,
+} from '../../../node/tools/cli/daemon/small-heap.ts';
 
 const MIB = 1024 * 1024;
 /** V8's defaults reach 32 MiB in a fraction of these. */

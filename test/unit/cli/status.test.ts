@@ -4,15 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
-import { srvrStatusLines, statusLines } from '../../../node/cli/status/status-text.ts';
-import { parseSrvr } from '../../../node/client/srvr-response.ts';
+import { parseSrvr } from '../../../node/client/session/srvr-response.ts';
 import { formatAge } from '../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
 import { LAGGING } from '../../../node/core/zab/leader/catch-up.ts';
-import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
-import { assess } from '../../../node/ensemble/ensemble-status.ts';
-import { judge } from '../../../node/ensemble/health/verdict.ts';
+import type { BrdsResponse } from '../../../node/server/admin/words/boards.ts';
+import { decodeBoards } from '../../../node/server/ensemble/boards-response.ts';
+import { assess } from '../../../node/server/ensemble/ensemble-status.ts';
+import { judge } from '../../../node/server/ensemble/health/verdict.ts';
+import { srvrStatusLines, statusLines } from '../../../node/tools/cli/status/status-text.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;

@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { beforeEach, test } from 'node:test';
-import { verifyData } from '../../../node/cli/log/verify.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { recordOf } from '../../../node/core/tree/table/znode.ts';
-import { openDataDirs } from '../../../node/log/data-dir.ts';
-import { DataDirLockedError } from '../../../node/log/errors.ts';
-import { KERNEL_LOCK_NAME } from '../../../node/log/layout.ts';
-import { lockDirectory } from '../../../node/log/lock/lock-file.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { readPicketData } from '../../../node/offline/picket-data.ts';
-import { TargetExistsError } from '../../../node/offline/staging.ts';
-import { TreeCheck } from '../../../node/offline/tree-check.ts';
-import { writePicketData } from '../../../node/offline/write-picket-data.ts';
-import { Quarantine } from '../../../node/replica/quarantine.ts';
+import { openDataDirs } from '../../../node/storage/log/data-dir.ts';
+import { DataDirLockedError } from '../../../node/storage/log/errors.ts';
+import { KERNEL_LOCK_NAME } from '../../../node/storage/log/layout.ts';
+import { lockDirectory } from '../../../node/storage/log/lock/lock-file.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { readPicketData } from '../../../node/storage/offline/picket-data.ts';
+import { TargetExistsError } from '../../../node/storage/offline/staging.ts';
+import { TreeCheck } from '../../../node/storage/offline/tree-check.ts';
+import { writePicketData } from '../../../node/storage/offline/write-picket-data.ts';
+import { Quarantine } from '../../../node/storage/replica/quarantine.ts';
+import { verifyData } from '../../../node/tools/cli/log/verify.ts';
 import { ApacheFixture, create, SESSION } from '../../helpers/apache/apache-files.ts';
 import { Program } from '../../helpers/system/processes.ts';
 
@@ -66,7 +66,7 @@ const FOREVER = 'await new Promise((resolve) => setInterval(resolve, 2 ** 31 - 1
 
 /** Starts staging into `dataDir` in a child process, which then runs the code `extraCode`. */
 async function startStaging(extraCode: string): Promise<Program> {
-  const staging = new URL('../../../node/offline/staging.js', import.meta.url);
+  const staging = new URL('../../../node/storage/offline/staging.js', import.meta.url);
   const code = `
     import fs from 'node:fs';
     import { stageAndPublish, stagingDirectoryOf } from ${JSON.stringify(staging)};

@@ -1,8 +1,8 @@
 /** Which address and credentials a command uses, given its options, properties and zoo.cfg. */
 import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
-import type { ConnectionOptions } from '../../../node/management/connection/connection-options.ts';
-import { resolveTarget } from '../../../node/management/connection/target.ts';
+import type { ConnectionOptions } from '../../../node/tools/management/connection/connection-options.ts';
+import { resolveTarget } from '../../../node/tools/management/connection/target.ts';
 import { createSecureSetup, type SecureSetup } from '../../helpers/tls/secure-clients.ts';
 
 describe('the target of a command', () => {

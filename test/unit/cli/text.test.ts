@@ -1,25 +1,25 @@
 /** The shell's parsing and output, compared with zkCli 3.8. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import { formatJavaDate } from '../../../node/admin/words/java-date.ts';
-import { roomText } from '../../../node/admin/words/room.ts';
-import { errorText } from '../../../node/cli/shell/cli-error.ts';
-import { completeLine } from '../../../node/cli/shell/completion.ts';
-import { parseFlags } from '../../../node/cli/shell/flags.ts';
-import { hexDumpLines } from '../../../node/cli/shell/hex-dump.ts';
+import { ZooKeeperError } from '../../../node/client/session/client-error.ts';
+import { aclLines, parseAcl } from '../../../node/common/formats/acl-text.ts';
+import { ErrorCode } from '../../../node/core/request/error-code.ts';
+import { SessionId } from '../../../node/core/session-id.ts';
+import { formatJavaDate } from '../../../node/server/admin/words/java-date.ts';
+import { roomText } from '../../../node/server/admin/words/room.ts';
+import { errorText } from '../../../node/tools/cli/shell/cli-error.ts';
+import { completeLine } from '../../../node/tools/cli/shell/completion.ts';
+import { parseFlags } from '../../../node/tools/cli/shell/flags.ts';
+import { hexDumpLines } from '../../../node/tools/cli/shell/hex-dump.ts';
 import {
   explainTreeLimit,
   explainWatchLimit,
   parseMemoryUsage,
-} from '../../../node/cli/shell/memory-usage.ts';
-import { parseCliOptions } from '../../../node/cli/shell/options.ts';
-import { longListWarning } from '../../../node/cli/shell/read-commands.ts';
-import { statLines } from '../../../node/cli/shell/stat-text.ts';
-import { splitWords } from '../../../node/cli/shell/words.ts';
-import { ZooKeeperError } from '../../../node/client/client-error.ts';
-import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import { SessionId } from '../../../node/core/session-id.ts';
-import { aclLines, parseAcl } from '../../../node/formats/acl-text.ts';
+} from '../../../node/tools/cli/shell/memory-usage.ts';
+import { parseCliOptions } from '../../../node/tools/cli/shell/options.ts';
+import { longListWarning } from '../../../node/tools/cli/shell/read-commands.ts';
+import { statLines } from '../../../node/tools/cli/shell/stat-text.ts';
+import { splitWords } from '../../../node/tools/cli/shell/words.ts';
 import { FOLLOWER, LEADER } from '../../helpers/admin/server-view.ts';
 
 const env: { TZ?: string | undefined } = process.env;

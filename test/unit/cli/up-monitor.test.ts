@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import { EnsembleMonitor } from '../../../node/cli/up/monitor.ts';
-import type { UpPlan } from '../../../node/cli/up/plan.ts';
-import type { ServerChild } from '../../../node/cli/up/server-child.ts';
+import { EnsembleMonitor } from '../../../node/tools/cli/up/monitor.ts';
+import type { UpPlan } from '../../../node/tools/cli/up/plan.ts';
+import type { ServerChild } from '../../../node/tools/cli/up/server-child.ts';
 
 test('distinguishes a server without a quorum from an unresponsive one', async (t) => {
   let response = 'This ZooKeeper instance is not currently serving requests\n';

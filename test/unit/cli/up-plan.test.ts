@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { loadOrCreateLogin } from '../../../node/cli/up/login.ts';
-import { describeExit } from '../../../node/cli/up/messages.ts';
-import { generateZooCfg, makePlan } from '../../../node/cli/up/plan.ts';
-import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
+import { loadOrCreateLogin } from '../../../node/tools/cli/up/login.ts';
+import { describeExit } from '../../../node/tools/cli/up/messages.ts';
+import { generateZooCfg, makePlan } from '../../../node/tools/cli/up/plan.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const ARGUMENTS = { peers: 3, dir: '.picket', basePort: 2181 };

@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { explainStaleEntries } from '../../../node/cli/doctor/address-findings.ts';
-import { explainOwnRename, type Rename } from '../../../node/server/renamed-boards.ts';
+import { explainOwnRename, type Rename } from '../../../node/server/main/renamed-boards.ts';
+import { explainStaleEntries } from '../../../node/tools/cli/doctor/address-findings.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 test('a rename is explained by its cause', () => {

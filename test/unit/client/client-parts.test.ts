@@ -1,11 +1,15 @@
 /** The parts of the client that need no connection: paths, errors, rotation, watches, create. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasCode, MultiError, ZooKeeperError } from '../../../node/client/client-error.ts';
-import { pathProblem, prependChroot, stripChroot } from '../../../node/client/client-path.ts';
-import { createRequest } from '../../../node/client/create-request.ts';
-import { HostRotation, shuffleItems } from '../../../node/client/host-rotation.ts';
-import { type WatchEvent, WatchRegistry } from '../../../node/client/watch-registry.ts';
+import { hasCode, MultiError, ZooKeeperError } from '../../../node/client/session/client-error.ts';
+import {
+  pathProblem,
+  prependChroot,
+  stripChroot,
+} from '../../../node/client/session/client-path.ts';
+import { createRequest } from '../../../node/client/session/create-request.ts';
+import { HostRotation, shuffleItems } from '../../../node/client/session/host-rotation.ts';
+import { type WatchEvent, WatchRegistry } from '../../../node/client/session/watch-registry.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { validatePath } from '../../../node/core/tree/path.ts';

@@ -1,11 +1,11 @@
 /** A client on a read-only server, and its switch to a read-write one. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test as nodeTest } from 'node:test';
-import { ZooKeeperError } from '../../../node/client/client-error.ts';
-import { type HostPort, parseConnectString } from '../../../node/client/connect-string.ts';
-import { isReadWrite, ReadWriteSearch } from '../../../node/client/read-write-search.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import type { ClientState } from '../../../node/client/zookeeper-session.ts';
+import { ZooKeeperError } from '../../../node/client/session/client-error.ts';
+import { type HostPort, parseConnectString } from '../../../node/client/session/connect-string.ts';
+import { isReadWrite, ReadWriteSearch } from '../../../node/client/session/read-write-search.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import type { ClientState } from '../../../node/client/session/zookeeper-session.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatHostPort, parseConnectString } from '../../../node/client/connect-string.ts';
+import { formatHostPort, parseConnectString } from '../../../node/client/session/connect-string.ts';
 
 test('hosts keep their order, ports default to 2181, spaces are ignored', () => {
   assert.deepEqual(parseConnectString('a:1, b ,c:65535,'), {

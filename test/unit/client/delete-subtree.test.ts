@@ -1,12 +1,12 @@
 /** A recursive delete, on a tree in memory whose every request takes a virtual millisecond. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SYSTEM_ENVIRONMENT } from '../../../node/client/environment.ts';
+import type { Connection } from '../../../node/client/library/connection.ts';
+import type { Deadline } from '../../../node/client/library/deadline.ts';
+import { deleteSubtree } from '../../../node/client/library/delete.ts';
+import { PicketError } from '../../../node/client/library/errors.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../node/client/session/environment.ts';
 import { childPath, nameOf, parentOf } from '../../../node/core/tree/path.ts';
-import type { Connection } from '../../../node/library/connection.ts';
-import type { Deadline } from '../../../node/library/deadline.ts';
-import { deleteSubtree } from '../../../node/library/delete.ts';
-import { PicketError } from '../../../node/library/errors.ts';
 
 const TIMEOUT_MS = 500;
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import os from 'node:os';
 import { test } from 'node:test';
-import { SYSTEM_ENVIRONMENT } from '../../../node/client/environment.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../node/client/session/environment.ts';
 
 test('only time that the uptime gains on the monotonic clock counts as suspended', (t) => {
   const clocks = { uptimeS: 100, monotonicMs: 0, wallMs: 0 };

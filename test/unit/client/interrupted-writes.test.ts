@@ -1,12 +1,12 @@
 /** What the library asks after a lost connection, and what it concludes from each answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { PicketError } from '../../../node/client/library/errors.ts';
+import { writeReplay, writeReplayNotice } from '../../../node/common/jute/replay.ts';
+import { writeHeaderReply } from '../../../node/common/jute/replies.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { writeReplay, writeReplayNotice } from '../../../node/jute/replay.ts';
-import { writeHeaderReply } from '../../../node/jute/replies.ts';
-import { Xid } from '../../../node/jute/xids.ts';
-import type { PicketError } from '../../../node/library/errors.ts';
 import { pathOf, ScriptedServer } from '../../helpers/clients/scripted-server.ts';
 
 const UNKNOWN = 'ConnectionLoss unknown';

@@ -1,12 +1,12 @@
 /** What extends a holder's lease, and from when. A lease lasts 6 s, and is renewed after 2 s. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { writePathReply } from '../../../node/common/jute/replies.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../../../node/core/request/sync-probe.ts';
-import { writePathReply } from '../../../node/jute/replies.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { ADDRESS, ScriptedServer } from '../../helpers/clients/scripted-server.ts';
 
 async function startHolder(createMs = 0) {

@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ConfigError } from '../../../node/config/config-error.ts';
-import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
+import { ConfigError } from '../../../node/common/config/config-error.ts';
+import { type LoadedConfig, loadConfig } from '../../../node/common/config/load-config.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { addAuthenticatedIds } from '../../../node/sessions/authentication.ts';
+import { addAuthenticatedIds } from '../../../node/server/sessions/authentication.ts';
 
 const STANDALONE = 'dataDir=/d\nclientPort=2181\n';
 const ENSEMBLE = `${STANDALONE}initLimit=5\nsyncLimit=2

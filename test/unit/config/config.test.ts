@@ -6,8 +6,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { ConfigError } from '../../../node/config/config-error.ts';
-import { type LoadedConfig, loadConfig, loadConfigFile } from '../../../node/config/load-config.ts';
+import { ConfigError } from '../../../node/common/config/config-error.ts';
+import {
+  type LoadedConfig,
+  loadConfig,
+  loadConfigFile,
+} from '../../../node/common/config/load-config.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const STANDALONE = 'tickTime=2000\ndataDir=/var/lib/picket\nclientPort=2181\n';

@@ -1,8 +1,8 @@
 /** Failure domains: the syntax of `picket.domain.N`, and the output of `picket check`. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { domainLines } from '../../../node/cli/check/check-command.ts';
-import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
+import { type LoadedConfig, loadConfig } from '../../../node/common/config/load-config.ts';
+import { domainLines } from '../../../node/tools/cli/check/check-command.ts';
 
 const HEAD = 'tickTime=2000\ndataDir=/d\nclientPort=2181\ninitLimit=10\nsyncLimit=5\n';
 const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=h${sid}:2888:3888\n`).join('');

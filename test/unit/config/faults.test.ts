@@ -4,8 +4,8 @@ import { describe, it } from 'node:test';
 import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { DEFAULT_FAULT_RULES, mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
-import { ConfigError } from '../../../node/config/config-error.ts';
-import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
+import { ConfigError } from '../../../node/common/config/config-error.ts';
+import { type LoadedConfig, loadConfig } from '../../../node/common/config/load-config.ts';
 
 function load(...lines: string[]): LoadedConfig {
   const text = ['dataDir=/var/lib/picket', 'clientPort=2181', ...lines].join('\n');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ConfigError } from '../../../node/config/config-error.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
-import type { HostConfig } from '../../../node/config/peer-config.ts';
+import { ConfigError } from '../../../node/common/config/config-error.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import type { HostConfig } from '../../../node/common/config/peer-config.ts';
 
 function loadHostConfig(...lines: readonly string[]): HostConfig {
   const text = ['dataDir=/data', ...lines].join('\n');

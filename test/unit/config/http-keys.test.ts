@@ -1,7 +1,7 @@
 /** The HTTP keys. Invalid `admin.*` values neither prevent startup nor expose a port. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 
 function load(...lines: string[]) {
   const text = ['dataDir=/var/lib/z', 'clientPort=2181', ...lines].join('\n');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 
 const CLIENT = ['ssl.keyStore.location=/ck', 'ssl.trustStore.location=/ct'];
 const QUORUM = ['ssl.quorum.keyStore.location=/qk', 'ssl.quorum.trustStore.location=/qt'];

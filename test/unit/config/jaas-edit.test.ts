@@ -1,7 +1,7 @@
 /** Editing the users of a hand-written JAAS file. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JaasFile } from '../../../node/config/jaas.ts';
+import { JaasFile } from '../../../node/common/config/jaas.ts';
 import { LOGIN_MODULE } from '../../helpers/clients/login-client.ts';
 
 const edit = (text: string, user: string, password: string | null): string =>

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { JAAS_BYTES_MAX, JaasError, JaasFile, readJaasFile } from '../../../node/config/jaas.ts';
+import {
+  JAAS_BYTES_MAX,
+  JaasError,
+  JaasFile,
+  readJaasFile,
+} from '../../../node/common/config/jaas.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

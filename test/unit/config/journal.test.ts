@@ -1,7 +1,7 @@
 /** The `picket.journal.*` keys: defaults, values and errors. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 
 function loadJournalConfig(lines: string) {
   const text = `dataDir=/d\nclientPort=2181\n${lines}`;

@@ -5,11 +5,11 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { formatProblem } from '../../../node/config/config-error.ts';
-import { listDifferences } from '../../../node/config/jvm/flag-warnings.ts';
-import { findInstallation } from '../../../node/config/jvm/installation.ts';
-import { ShellVariables } from '../../../node/config/jvm/shell-variables.ts';
-import { Findings, Settings } from '../../../node/config/settings.ts';
+import { formatProblem } from '../../../node/common/config/config-error.ts';
+import { listDifferences } from '../../../node/common/config/jvm/flag-warnings.ts';
+import { findInstallation } from '../../../node/common/config/jvm/installation.ts';
+import { ShellVariables } from '../../../node/common/config/jvm/shell-variables.ts';
+import { Findings, Settings } from '../../../node/common/config/settings.ts';
 import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

@@ -1,8 +1,8 @@
 /** `picket.leader.prefer`: its syntax, and the check that its domain has a voter. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readConfig } from '../../../node/config/load-config.ts';
-import { checkFile, isRefusedIfNew } from '../../../node/management/checks/judge.ts';
+import { readConfig } from '../../../node/common/config/load-config.ts';
+import { checkFile, isRefusedIfNew } from '../../../node/tools/management/checks/judge.ts';
 
 const KEY = 'picket.leader.prefer';
 const SERVERS = [1, 2, 3, 4].map(

@@ -1,7 +1,7 @@
 /** The keys for client logins: a server refuses to start rather than admit or lock out everyone. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { LOGIN_MODULE } from '../../helpers/clients/login-client.ts';
 
 const JAAS = 'picket.sasl.jaasFile=jaas.conf';

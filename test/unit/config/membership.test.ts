@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { buildQuorumVerifier, configText } from '../../../node/config/config-text.ts';
-import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
+import { buildQuorumVerifier, configText } from '../../../node/common/config/config-text.ts';
+import { type LoadedConfig, loadConfig } from '../../../node/common/config/load-config.ts';
 import {
   formatServerLine,
   parseServerLine,

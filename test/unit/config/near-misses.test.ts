@@ -1,8 +1,8 @@
 /** Lines that ZooKeeper accepts, and lines that do not mean what their author intended. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { formatProblem } from '../../../node/config/config-error.ts';
-import { readConfig } from '../../../node/config/load-config.ts';
+import { formatProblem } from '../../../node/common/config/config-error.ts';
+import { readConfig } from '../../../node/common/config/load-config.ts';
 
 const BASE = ['dataDir=/d', 'clientPort=2181', 'initLimit=5', 'syncLimit=2'];
 const SERVERS = [0, 1, 2].map((sid) => `server.${sid}=b${sid}:2888:3888`);

@@ -1,7 +1,7 @@
 /** The `picket.power.N` lines, which assign a power switch to each board. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
+import { type LoadedConfig, loadConfig } from '../../../node/common/config/load-config.ts';
 
 const HEAD = 'tickTime=2000\ndataDir=/d\nclientPort=2181\ninitLimit=10\nsyncLimit=5\n';
 const SERVERS = [1, 2, 3, 4, 5].map((sid) => `server.${sid}=h${sid}:2888:3888\n`).join('');

@@ -1,9 +1,9 @@
 /** The fingerprints in `brds` must not let a caller test guesses of a password. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readClusterKey } from '../../../node/config/cluster-key.ts';
-import { loadConfigFile } from '../../../node/config/load-config.ts';
-import { privateSettings } from '../../../node/config/private-settings.ts';
+import { readClusterKey } from '../../../node/common/config/cluster-key.ts';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
+import { privateSettings } from '../../../node/common/config/private-settings.ts';
 import { secretFile } from '../../helpers/servers/secured-ensemble.ts';
 
 const KEY = 'SASLAuthenticationProvider.superPassword';

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseProperties } from '../../../node/config/properties.ts';
-import { decodeText } from '../../../node/config/text-file.ts';
+import { parseProperties } from '../../../node/common/config/properties.ts';
+import { decodeText } from '../../../node/common/config/text-file.ts';
 
 function read(text: string): Array<[string, string, number]> {
   const { entries, problems } = parseProperties(text);

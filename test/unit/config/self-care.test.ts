@@ -1,7 +1,7 @@
 /** The keys of repair and automatic voters: defaults, and settings that cannot work. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 
 const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=board${sid}:2888:3888`);
 const REQUIRED = ['reconfigEnabled=true', 'picket.cluster.tls=require', 'db.autocreate=false'];

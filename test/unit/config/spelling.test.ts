@@ -1,9 +1,9 @@
 /** "Did you mean" corrects misspellings and never suggests a different meaning. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createProgram } from '../../../node/cli/command-line.ts';
-import { nearestKnownKey } from '../../../node/config/keys/known-keys.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+import { nearestKnownKey } from '../../../node/common/config/keys/known-keys.ts';
+import { createProgram } from '../../../node/tools/cli/command-line.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
 
 type Cases = Record<string, string | undefined>;
 

@@ -1,9 +1,9 @@
 /** The keys for the host agent's sources of mains and UPS status. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ConfigError } from '../../../node/config/config-error.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
-import type { SupplyConfig } from '../../../node/config/peer-config.ts';
+import { ConfigError } from '../../../node/common/config/config-error.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import type { SupplyConfig } from '../../../node/common/config/peer-config.ts';
 
 function load(...lines: string[]): SupplyConfig {
   const text = ['dataDir=/var/lib/picket', 'clientPort=2181', ...lines].join('\n');

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { readClusterKey } from '../../../node/config/cluster-key.ts';
-import { loadConfigFile } from '../../../node/config/load-config.ts';
-import { CLUSTER_KEY, MQTT_PASSWORD, readSecret } from '../../../node/config/secret-file.ts';
-import { readTextFile } from '../../../node/config/text-file.ts';
-import { decodeGasp, encodeGasp } from '../../../node/net/peer/gasp-port.ts';
+import { readClusterKey } from '../../../node/common/config/cluster-key.ts';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
+import { CLUSTER_KEY, MQTT_PASSWORD, readSecret } from '../../../node/common/config/secret-file.ts';
+import { readTextFile } from '../../../node/common/config/text-file.ts';
+import { decodeGasp, encodeGasp } from '../../../node/server/net/peer/gasp-port.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

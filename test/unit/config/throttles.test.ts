@@ -1,8 +1,8 @@
 /** ZooKeeper's throttling keys: defaults, values and errors. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ConfigError } from '../../../node/config/config-error.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { ConfigError } from '../../../node/common/config/config-error.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { NO_THROTTLE } from '../../helpers/clients/no-throttle.ts';
 
 function load(lines = '') {

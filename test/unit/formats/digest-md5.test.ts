@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { Prng } from '../../../node/core/prng.ts';
 import {
   CLIENT_SERVICE,
   DigestMd5Client,
@@ -10,7 +9,8 @@ import {
   QUORUM_SERVICE,
   SASL_TOKEN_BYTES_MAX,
   SaslError,
-} from '../../../node/formats/digest-md5.ts';
+} from '../../../node/common/formats/digest-md5.ts';
+import { Prng } from '../../../node/core/prng.ts';
 
 const USERS = new Map([['bob', 'pässword']]);
 const BOB = { username: 'bob', password: 'pässword' };

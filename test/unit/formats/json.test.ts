@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fieldOf, integerOf, itemsOf, parseFields, textOf } from '../../../node/formats/json.ts';
+import {
+  fieldOf,
+  integerOf,
+  itemsOf,
+  parseFields,
+  textOf,
+} from '../../../node/common/formats/json.ts';
 
 test('only a JSON object has fields, and none is inherited', () => {
   for (const text of ['', '{', 'null', '"ab"', '[1]']) assert.deepEqual(parseFields(text), {});

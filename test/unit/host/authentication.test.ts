@@ -15,8 +15,8 @@ import {
   AgentUnreachableError,
   RemoteAgents,
 } from '../../../firmware-host/host/power/remote-agents.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
 import {
   clusterKey,
   MIXED_ROTATION_PAIRS,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { findBrokerOnBoard } from '../../../firmware-host/host/power/power-control.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 
 const ADDRESSES = new Map([
   ['board2', ['10.0.0.2', 'fd00::2']],

@@ -8,9 +8,9 @@ import type { HostContext, LocalServer } from '../../../firmware-host/host/compo
 import { HostAgent } from '../../../firmware-host/host/host.ts';
 import { createLivenessProbe } from '../../../firmware-host/host/power/liveness-probe.ts';
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
-import { readOrEmpty } from '../../../node/formats/optional-files.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { readOrEmpty } from '../../../node/common/formats/optional-files.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import { RawServer } from '../../helpers/net/raw-sockets.ts';
 import { eventually, Program } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';

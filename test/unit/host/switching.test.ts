@@ -20,7 +20,7 @@ import { RestoreScheduler } from '../../../firmware-host/host/power/restore-sche
 import type { BoardProbeResult } from '../../../firmware-host/host/power/switch-context.ts';
 import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { runIterations } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';

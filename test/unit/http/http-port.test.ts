@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { OutgoingHttpHeaders } from 'node:http';
 import { describe, it, type TestContext } from 'node:test';
-import { ZooKeeperError } from '../../../node/client/client-error.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { ZooKeeperError } from '../../../node/client/session/client-error.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import type { EventStream } from '../../../node/http/event-stream.ts';
-import type { Exchange } from '../../../node/http/exchange.ts';
-import { HttpPort, type HttpPortOptions } from '../../../node/http/http-port.ts';
-import { HttpService } from '../../../node/http/http-service.ts';
-import type { HttpLimits } from '../../../node/http/limits.ts';
-import { Logins } from '../../../node/http/logins.ts';
-import { OriginGuard } from '../../../node/http/origin-guard.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import type { EventStream } from '../../../node/server/http/event-stream.ts';
+import type { Exchange } from '../../../node/server/http/exchange.ts';
+import { HttpPort, type HttpPortOptions } from '../../../node/server/http/http-port.ts';
+import { HttpService } from '../../../node/server/http/http-service.ts';
+import type { HttpLimits } from '../../../node/server/http/limits.ts';
+import { Logins } from '../../../node/server/http/logins.ts';
+import { OriginGuard } from '../../../node/server/http/origin-guard.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import {
   type HttpCall,
   httpRequest,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { jsonSyntaxError } from '../../../node/http/json-syntax-error.ts';
+import { jsonSyntaxError } from '../../../node/server/http/json-syntax-error.ts';
 
 test('reports the cause and position of a syntax error', () => {
   const cases: [string, RegExp][] = [

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
-import { Logins } from '../../../node/http/logins.ts';
-import type { Source } from '../../../node/http/source.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { Logins } from '../../../node/server/http/logins.ts';
+import type { Source } from '../../../node/server/http/source.ts';
 import { ADMIN_CONFIG, SUPER_LOGIN } from '../../helpers/admin/admin-port.ts';
 
 const PLAIN: Source = {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseZnodeData } from '../../../node/isos/json.ts';
+import { parseZnodeData } from '../../../node/server/isos/json.ts';
 import {
   decodeInstance,
   encodeInstance,
   isStored,
   parseRegistration,
-} from '../../../node/isos/service-instance.ts';
+} from '../../../node/server/isos/service-instance.ts';
 
 test('without a uriSpec, the endpoint is built from address and port', () => {
   const endpointOf = (fields: object) => decodeInstance('i', fields).endpoint;

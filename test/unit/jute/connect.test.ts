@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import {
   type ConnectRequest,
   decodeConnectRequest,
@@ -8,7 +7,8 @@ import {
   encodeConnectRefusal,
   encodeConnectRequest,
   encodeConnectResponse,
-} from '../../../node/jute/connect.ts';
+} from '../../../node/common/jute/connect.ts';
+import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import {
   assertExactLengthRequired,
   assertTrailingBytesIgnored,

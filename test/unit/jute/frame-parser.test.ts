@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
 
 const FRAME_BYTES_MAX = 1_048_575;
 

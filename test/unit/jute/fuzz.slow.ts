@@ -1,21 +1,21 @@
 /** Fuzzes every decoder, which must either return a value or throw a JuteError. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Prng } from '../../../node/core/prng.ts';
 import {
   decodeConnectRequest,
   decodeConnectResponse,
   encodeConnectRefusal,
-} from '../../../node/jute/connect.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { readAclList, readIds, readStat, readStrings } from '../../../node/jute/records.ts';
-import { writeMultiReply } from '../../../node/jute/replies.ts';
-import * as decoder from '../../../node/jute/reply-decoder.ts';
-import { decodeRequest, encodeRequest } from '../../../node/jute/requests.ts';
-import { decodeTxn, decodeTxnHeader, encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+} from '../../../node/common/jute/connect.ts';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import { FrameParser } from '../../../node/common/jute/frame-parser.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { readAclList, readIds, readStat, readStrings } from '../../../node/common/jute/records.ts';
+import { writeMultiReply } from '../../../node/common/jute/replies.ts';
+import * as decoder from '../../../node/common/jute/reply-decoder.ts';
+import { decodeRequest, encodeRequest } from '../../../node/common/jute/requests.ts';
+import { decodeTxn, decodeTxnHeader, encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Prng } from '../../../node/core/prng.ts';
 import { assertFuzzContained } from '../../helpers/net/jute.ts';
 import { HEADER, MULTI_RESULTS, REQUESTS, TXNS } from '../../helpers/net/jute-samples.ts';
 

@@ -3,17 +3,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import zlib from 'node:zlib';
+import { WriterFullError } from '../../../node/common/jute/errors.ts';
+import { encodeMessage } from '../../../node/common/jute/quorum-packet.ts';
+import { QuorumStream } from '../../../node/common/jute/quorum-stream.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { crc32, useNativeCrc32 } from '../../../node/core/tree/digest/crc32.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { TxnWindow } from '../../../node/core/zab/txn-window.ts';
-import { WriterFullError } from '../../../node/jute/errors.ts';
-import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
-import { QuorumStream } from '../../../node/jute/quorum-stream.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { payloadCrc, setCurrentPayload, valueCrc } from '../../../node/log/journal/payload-crc.ts';
-import { ReadBuffers } from '../../../node/net/read-buffers.ts';
+import { ReadBuffers } from '../../../node/server/net/read-buffers.ts';
+import {
+  payloadCrc,
+  setCurrentPayload,
+  valueCrc,
+} from '../../../node/storage/log/journal/payload-crc.ts';
 import { ClientServiceHarness, OPEN } from '../../helpers/clients/client-bench.ts';
 import { SESSION } from '../../helpers/tree/tree-driver.ts';
 

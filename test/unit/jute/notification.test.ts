@@ -1,11 +1,14 @@
 /** Election messages, tested against Apache ZooKeeper's bytes and against invalid input. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import {
+  encodeInitialMessage,
+  readInitialMessage,
+} from '../../../node/common/jute/initial-message.ts';
+import { decodeNotification, encodeNotification } from '../../../node/common/jute/notification.ts';
 import { NO_VOTE, type Notification, PeerState } from '../../../node/core/zab/election/vote.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { encodeInitialMessage, readInitialMessage } from '../../../node/jute/initial-message.ts';
-import { decodeNotification, encodeNotification } from '../../../node/jute/notification.ts';
 import { hex } from '../../helpers/net/jute.ts';
 
 const VOTE: Notification = {

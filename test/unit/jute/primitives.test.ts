@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Prng } from '../../../node/core/prng.ts';
-import { SessionId } from '../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import type { Stat } from '../../../node/core/tree/stat.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
 import {
   readAclList,
   readIds,
@@ -16,8 +12,12 @@ import {
   writeIds,
   writeStat,
   writeStrings,
-} from '../../../node/jute/records.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+} from '../../../node/common/jute/records.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Prng } from '../../../node/core/prng.ts';
+import { SessionId } from '../../../node/core/session-id.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
+import type { Stat } from '../../../node/core/tree/stat.ts';
 import { assertExactLengthRequired, hex } from '../../helpers/net/jute.ts';
 
 function encode(write: (writer: JuteWriter) => void): Buffer {

@@ -1,9 +1,9 @@
 /** The packets of SASL between servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import { encodeAuthPacket, readAuthPacket } from '../../../node/common/jute/quorum-auth.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { encodeAuthPacket, readAuthPacket } from '../../../node/jute/quorum-auth.ts';
 
 test('a packet is read once it is complete, and damage causes only a JuteError', () => {
   for (let seed = 1; seed <= 200; seed += 1) {

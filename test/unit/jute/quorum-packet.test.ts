@@ -1,15 +1,15 @@
 /** Quorum port messages: round trips, compatibility with ZooKeeper's bytes, and invalid input. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Prng } from '../../../node/core/prng.ts';
-import { NO_SESSION } from '../../../node/core/session-id.ts';
-import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import {
   decodeFromLeader,
   decodeFromLearner,
   encodeMessage,
-} from '../../../node/jute/quorum-packet.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+} from '../../../node/common/jute/quorum-packet.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Prng } from '../../../node/core/prng.ts';
+import { NO_SESSION } from '../../../node/core/session-id.ts';
+import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { assertExactLengthRequired, assertFuzzContained, hex } from '../../helpers/net/jute.ts';
 import { FROM_LEADER, FROM_LEARNER } from '../../helpers/net/quorum-samples.ts';
 

@@ -1,16 +1,16 @@
 /** The unframed quorum stream, with arbitrary chunking, embedded snapshots and invalid input. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import { encodeMessage } from '../../../node/common/jute/quorum-packet.ts';
+import { QuorumStream } from '../../../node/common/jute/quorum-stream.ts';
+import { snapshotChunks } from '../../../node/common/jute/snapshot-stream.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { checkAcl } from '../../../node/core/tree/acl/access.ts';
 import { Perms } from '../../../node/core/tree/acl/acl.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
-import { QuorumStream } from '../../../node/jute/quorum-stream.ts';
-import { snapshotChunks } from '../../../node/jute/snapshot-stream.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
 import {
   createSnapshotSource,
   FROM_LEADER,

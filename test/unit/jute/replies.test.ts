@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import * as replies from '../../../node/common/jute/replies.ts';
+import * as decoder from '../../../node/common/jute/reply-decoder.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { InvariantError } from '../../../node/core/invariant.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { TxnResult } from '../../../node/core/tree/txn-result.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import * as replies from '../../../node/jute/replies.ts';
-import * as decoder from '../../../node/jute/reply-decoder.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
 import { assertExactLengthRequired, childNames, hex } from '../../helpers/net/jute.ts';
 import { ACL, MULTI_RESULTS, STAT } from '../../helpers/net/jute-samples.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { OpCode } from '../../../node/core/request/op-code.ts';
-import type { MultiRequest, Request } from '../../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import { JuteError, UnknownOpCodeError } from '../../../node/jute/errors.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
+import { JuteError, UnknownOpCodeError } from '../../../node/common/jute/errors.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
 import {
   decodeRequest,
   decodeRequestHeader,
   encodeRequest,
   encodeRequestFrame,
   isClientOpCode,
-} from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+} from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { MultiRequest, Request } from '../../../node/core/request/requests.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { assertTrailingBytesIgnored, hex } from '../../helpers/net/jute.ts';
 import { MULTI, REQUESTS } from '../../helpers/net/jute-samples.ts';
 

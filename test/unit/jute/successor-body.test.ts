@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Encoder } from 'cbor-x';
-import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { makeZxid } from '../../../node/core/zxid.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
+import { JuteError } from '../../../node/common/jute/errors.ts';
 import {
   decodeFromLeader,
   decodeFromLearner,
   decodeSuccessorBody,
   encodeMessage,
   encodeSuccessorBody,
-} from '../../../node/jute/quorum-packet.ts';
-import { decodeTrailer, encodeTrailer } from '../../../node/jute/trailer.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+} from '../../../node/common/jute/quorum-packet.ts';
+import { decodeTrailer, encodeTrailer } from '../../../node/common/jute/trailer.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import type { ZabMessage } from '../../../node/core/zab/messages.ts';
+import { makeZxid } from '../../../node/core/zxid.ts';
 
 describe('successor packets', () => {
   it('are accepted only from a leader', () => {

@@ -1,16 +1,16 @@
 /** The trailer of FOLLOWERINFO and LEADERINFO, with valid, unknown and invalid contents. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Prng } from '../../../node/core/prng.ts';
-import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { makeZxid } from '../../../node/core/zxid.ts';
 import {
   decodeFromLeader,
   decodeFromLearner,
   encodeMessage,
-} from '../../../node/jute/quorum-packet.ts';
-import { decodeTrailer, encodeTrailer } from '../../../node/jute/trailer.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
+} from '../../../node/common/jute/quorum-packet.ts';
+import { decodeTrailer, encodeTrailer } from '../../../node/common/jute/trailer.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Prng } from '../../../node/core/prng.ts';
+import type { ZabMessage } from '../../../node/core/zab/messages.ts';
+import { makeZxid } from '../../../node/core/zxid.ts';
 import { hex } from '../../helpers/net/jute.ts';
 import { leaderInfo, learnerInfo } from '../../helpers/zab/zab-driver.ts';
 

@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { JuteError } from '../../../node/common/jute/errors.ts';
+import {
+  decodeTxn,
+  decodeTxnHeader,
+  encodeTxn,
+  txnHeaderType,
+} from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
-import { JuteError } from '../../../node/jute/errors.ts';
-import { decodeTxn, decodeTxnHeader, encodeTxn, txnHeaderType } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
 import { assertExactLengthRequired, hex } from '../../helpers/net/jute.ts';
 import { FAILED_MULTI, HEADER, TXNS } from '../../helpers/net/jute-samples.ts';
 

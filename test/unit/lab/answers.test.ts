@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { GuaranteeResult, RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
-import { buildSummaryAnswers } from '../../../node/lab/report/answers.ts';
-import { renderHtmlReport } from '../../../node/lab/report/html-report.ts';
-import { clientWaits, computeLatencies, writeGaps } from '../../../node/lab/report/waits.ts';
-import { Recorder } from '../../../node/lab/run/recorder.ts';
-import type { RunClock } from '../../../node/lab/run/run-clock.ts';
+import type {
+  GuaranteeResult,
+  RunEvent,
+  TimedRequest,
+  Verdict,
+} from '../../../node/tools/lab/record.ts';
+import { buildSummaryAnswers } from '../../../node/tools/lab/report/answers.ts';
+import { renderHtmlReport } from '../../../node/tools/lab/report/html-report.ts';
+import { clientWaits, computeLatencies, writeGaps } from '../../../node/tools/lab/report/waits.ts';
+import { Recorder } from '../../../node/tools/lab/run/recorder.ts';
+import type { RunClock } from '../../../node/tools/lab/run/run-clock.ts';
 import { sampleRecord, write } from '../../helpers/lab/lab-record.ts';
 
 const unknown = { outcome: 'unknown' } as const;

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import type { Board } from '../../../node/lab/boards/boards.ts';
-import { BoardStates } from '../../../node/lab/run/board-states.ts';
-import { Recorder } from '../../../node/lab/run/recorder.ts';
-import { RunClock } from '../../../node/lab/run/run-clock.ts';
+import type { Board } from '../../../node/tools/lab/boards/boards.ts';
+import { BoardStates } from '../../../node/tools/lab/run/board-states.ts';
+import { Recorder } from '../../../node/tools/lab/run/recorder.ts';
+import { RunClock } from '../../../node/tools/lab/run/run-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 test('"the leader" is not a deposed leader that has just resumed', async (t) => {

@@ -3,27 +3,27 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { PeerState } from '../../../node/core/zab/election/vote.ts';
-import type { CapturedVote } from '../../../node/lab/boards/boards.ts';
-import { findOverlaps } from '../../../node/lab/course/elected-command.ts';
-import { checkCounter, ELECTION } from '../../../node/lab/course/election.ts';
-import type { ClockEvent } from '../../../node/lab/course/event-log.ts';
-import { runCampaign } from '../../../node/lab/course/oral-messages.ts';
+import type { CapturedVote } from '../../../node/tools/lab/boards/boards.ts';
+import { findOverlaps } from '../../../node/tools/lab/course/elected-command.ts';
+import { checkCounter, ELECTION } from '../../../node/tools/lab/course/election.ts';
+import type { ClockEvent } from '../../../node/tools/lab/course/event-log.ts';
+import { runCampaign } from '../../../node/tools/lab/course/oral-messages.ts';
 import {
   checkExpiry,
   checkLiveServices,
   checkRenewals,
   type Lookup,
-} from '../../../node/lab/course/registry-guarantees.ts';
-import { checkReplicas } from '../../../node/lab/course/state-machine.ts';
-import { checkMoves } from '../../../node/lab/course/vector.ts';
-import type { Cell } from '../../../node/lab/course/vector-service.ts';
+} from '../../../node/tools/lab/course/registry-guarantees.ts';
+import { checkReplicas } from '../../../node/tools/lab/course/state-machine.ts';
+import { checkMoves } from '../../../node/tools/lab/course/vector.ts';
+import type { Cell } from '../../../node/tools/lab/course/vector-service.ts';
 import {
   checkVoteChanges,
   checkWinner,
   createElectionDiagram,
   type ElectionRecord,
-} from '../../../node/lab/course/votes.ts';
-import type { WorkloadContext } from '../../../node/lab/workload.ts';
+} from '../../../node/tools/lab/course/votes.ts';
+import type { WorkloadContext } from '../../../node/tools/lab/workload.ts';
 
 test('generals always agree if and only if there are more than 3 per traitor', () => {
   for (const traitors of [1, 2]) {

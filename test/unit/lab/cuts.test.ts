@@ -1,9 +1,9 @@
 /** A cut between boards 3 and 2, which both still reach board 1. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fault } from '../../../node/lab/boards/faults.ts';
-import { computeWiring } from '../../../node/lab/boards/local/wiring.ts';
-import { faultText, repairText } from '../../../node/lab/run/fault-text.ts';
+import type { Fault } from '../../../node/tools/lab/boards/faults.ts';
+import { computeWiring } from '../../../node/tools/lab/boards/local/wiring.ts';
+import { faultText, repairText } from '../../../node/tools/lab/run/fault-text.ts';
 
 const cut: Fault = { kind: 'partition', groups: [[3], [2]] };
 

@@ -1,30 +1,30 @@
 /** Tests the lab's verdicts (held, broken, not tried) on synthetic runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createRequest } from '../../../node/client/create-request.ts';
+import { createRequest } from '../../../node/client/session/create-request.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import type { Journal } from '../../../node/lab/boards/boards.ts';
-import { sidsOf } from '../../../node/lab/boards/faults.ts';
-import { checkJournalsAgree, findCommitted } from '../../../node/lab/checkers/journals.ts';
-import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
-import { findTreeDifferences } from '../../../node/lab/guarantees/after-run.ts';
-import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
+import type { Journal } from '../../../node/tools/lab/boards/boards.ts';
+import { sidsOf } from '../../../node/tools/lab/boards/faults.ts';
+import { checkJournalsAgree, findCommitted } from '../../../node/tools/lab/checkers/journals.ts';
+import { ZnodeModel } from '../../../node/tools/lab/checkers/znode-model.ts';
+import { findTreeDifferences } from '../../../node/tools/lab/guarantees/after-run.ts';
+import { Guarantee } from '../../../node/tools/lab/guarantees/catalog.ts';
 import {
   ClientGuarantee,
   checkClientGuarantees,
   LEDGER,
-} from '../../../node/lab/guarantees/client-guarantees.ts';
-import { conclude } from '../../../node/lab/guarantees/conclusion.ts';
+} from '../../../node/tools/lab/guarantees/client-guarantees.ts';
+import { conclude } from '../../../node/tools/lab/guarantees/conclusion.ts';
 import {
   checkFaultGuarantees,
   isGuaranteePending,
-} from '../../../node/lab/guarantees/during-faults.ts';
-import type { RunObservations } from '../../../node/lab/guarantees/observations.ts';
-import type { RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
-import type { InjectedFault } from '../../../node/lab/run/injected-fault.ts';
-import type { Znodes } from '../../../node/lab/run/lab-tree.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
-import type { FinalState } from '../../../node/lab/workload.ts';
+} from '../../../node/tools/lab/guarantees/during-faults.ts';
+import type { RunObservations } from '../../../node/tools/lab/guarantees/observations.ts';
+import type { RunEvent, TimedRequest, Verdict } from '../../../node/tools/lab/record.ts';
+import type { InjectedFault } from '../../../node/tools/lab/run/injected-fault.ts';
+import type { Znodes } from '../../../node/tools/lab/run/lab-tree.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
+import type { FinalState } from '../../../node/tools/lab/workload.ts';
 import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 
 const PAUSE = 'writes pause for at most 1s';

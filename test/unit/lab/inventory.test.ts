@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { loadBoardList } from '../../../node/lab/boards/real/listed-boards.ts';
+import { loadBoardList } from '../../../node/tools/lab/boards/real/listed-boards.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 test('picket_isos_port counts as a setting, as it does for the playbooks', () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
-import type { RunListener } from '../../../node/lab/record.ts';
-import { createLiveView } from '../../../node/lab/report/live-view.ts';
-import type { Screen } from '../../../node/lab/report/terminal.ts';
+import type { RunListener } from '../../../node/tools/lab/record.ts';
+import { createLiveView } from '../../../node/tools/lab/report/live-view.ts';
+import type { Screen } from '../../../node/tools/lab/report/terminal.ts';
 import { sampleRecord } from '../../helpers/lab/lab-record.ts';
 import { renderScreen } from '../../interop/clients/screen.ts';
 

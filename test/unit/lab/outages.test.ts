@@ -1,14 +1,14 @@
 /** Tests the verdicts on observed outages and lost majorities, and the names of boards. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
-import { checkFaultGuarantees } from '../../../node/lab/guarantees/during-faults.ts';
-import { checkOutageGuarantees } from '../../../node/lab/guarantees/during-outages.ts';
-import type { RunObservations } from '../../../node/lab/guarantees/observations.ts';
-import type { RunEvent, TimedRequest } from '../../../node/lab/record.ts';
-import { buildSummaryAnswers } from '../../../node/lab/report/answers.ts';
-import { addBoardNames, boardName } from '../../../node/lab/report/format.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+import { Guarantee } from '../../../node/tools/lab/guarantees/catalog.ts';
+import { checkFaultGuarantees } from '../../../node/tools/lab/guarantees/during-faults.ts';
+import { checkOutageGuarantees } from '../../../node/tools/lab/guarantees/during-outages.ts';
+import type { RunObservations } from '../../../node/tools/lab/guarantees/observations.ts';
+import type { RunEvent, TimedRequest } from '../../../node/tools/lab/record.ts';
+import { buildSummaryAnswers } from '../../../node/tools/lab/report/answers.ts';
+import { addBoardNames, boardName } from '../../../node/tools/lab/report/format.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
 import { sampleRecord, write } from '../../helpers/lab/lab-record.ts';
 
 function observe(events: readonly RunEvent[], requests: readonly TimedRequest[]): RunObservations {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import type { Board } from '../../../node/lab/boards/boards.ts';
-import { pollReachability } from '../../../node/lab/boards/real/reachability.ts';
+import type { Board } from '../../../node/tools/lab/boards/boards.ts';
+import { pollReachability } from '../../../node/tools/lab/boards/real/reachability.ts';
 
 test('a board that drops one probe does not count as offline', async (t) => {
   let probeCount = 0;

@@ -4,9 +4,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
-import { ClientGuarantee } from '../../../node/lab/guarantees/client-guarantees.ts';
-import { estimatePlanSize, expandSteps } from '../../../node/lab/scenario/plan.ts';
+import { Guarantee } from '../../../node/tools/lab/guarantees/catalog.ts';
+import { ClientGuarantee } from '../../../node/tools/lab/guarantees/client-guarantees.ts';
+import { estimatePlanSize, expandSteps } from '../../../node/tools/lab/scenario/plan.ts';
 import {
   findScenario,
   listScenarioNames,
@@ -14,10 +14,10 @@ import {
   readScenario,
   SCENARIO_KEYS,
   ScenarioError,
-} from '../../../node/lab/scenario/read-scenario.ts';
-import type { FaultStep } from '../../../node/lab/scenario/scenario.ts';
-import { STEP_EXAMPLES } from '../../../node/lab/scenario/sentences.ts';
-import { resolveTarget } from '../../../node/lab/scenario/targets.ts';
+} from '../../../node/tools/lab/scenario/read-scenario.ts';
+import type { FaultStep } from '../../../node/tools/lab/scenario/scenario.ts';
+import { STEP_EXAMPLES } from '../../../node/tools/lab/scenario/sentences.ts';
+import { resolveTarget } from '../../../node/tools/lab/scenario/targets.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { blocksOf, codesIn, pages, rowsOf } from '../../helpers/repository/pages.ts';
 import { ROOT, readFile } from '../../helpers/repository/source-files.ts';

@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { LogFollower } from '../../../node/lab/boards/local/log-follower.ts';
-import type { RunObservations } from '../../../node/lab/guarantees/observations.ts';
+import { LogFollower } from '../../../node/tools/lab/boards/local/log-follower.ts';
+import type { RunObservations } from '../../../node/tools/lab/guarantees/observations.ts';
 import {
   checkRepairTime,
   checkVotersReplaced,
   haveVotersChanged,
-} from '../../../node/lab/guarantees/self-care.ts';
-import type { RunEvent, Verdict } from '../../../node/lab/record.ts';
-import type { InjectedFault } from '../../../node/lab/run/injected-fault.ts';
-import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+} from '../../../node/tools/lab/guarantees/self-care.ts';
+import type { RunEvent, Verdict } from '../../../node/tools/lab/record.ts';
+import type { InjectedFault } from '../../../node/tools/lab/run/injected-fault.ts';
+import { parseScenario } from '../../../node/tools/lab/scenario/read-scenario.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 function fault(kind: 'damage' | 'power', ...sids: number[]): InjectedFault {

@@ -2,8 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { computeLinkSpeeds, drawJitterMs } from '../../../node/lab/boards/speed/link-speed.ts';
-import { Pacer } from '../../../node/lab/boards/speed/pacer.ts';
+import {
+  computeLinkSpeeds,
+  drawJitterMs,
+} from '../../../node/tools/lab/boards/speed/link-speed.ts';
+import { Pacer } from '../../../node/tools/lab/boards/speed/pacer.ts';
 
 test('transfers queue up, and idle time allows only a short burst', () => {
   const pacer = new Pacer();

@@ -1,15 +1,15 @@
 /** The ages file either reads back exactly or is rejected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeCbor } from '../../../node/common/formats/cbor.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { encodeCbor } from '../../../node/formats/cbor.ts';
 import {
   AGES_NAME,
   loadAges,
   type SavedAges,
   saveAges,
-} from '../../../node/log/snapshots/ages-file.ts';
-import { frameHeader } from '../../../node/log/snapshots/snapshot-format.ts';
+} from '../../../node/storage/log/snapshots/ages-file.ts';
+import { frameHeader } from '../../../node/storage/log/snapshots/snapshot-format.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const DIRECTORY = '/data/snapshots';

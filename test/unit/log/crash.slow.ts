@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { errorCode } from '../../../node/core/system-error.ts';
 import { epochOf, makeZxid } from '../../../node/core/zxid.ts';
-import { StorageError } from '../../../node/log/errors.ts';
+import { StorageError } from '../../../node/storage/log/errors.ts';
 import { appendNow, summary, txnBytes } from '../../helpers/storage/log-journal.ts';
 import { checkStable, recoverSmall, Workload } from '../../helpers/storage/log-workload.ts';
 import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';

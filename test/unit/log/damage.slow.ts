@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { JournalDamagedError } from '../../../node/log/errors.ts';
-import { RecordType, recordBytes } from '../../../node/log/journal/record.ts';
-import { MARK_PAYLOAD_BYTES } from '../../../node/log/journal/record-body.ts';
-import type { Recovered } from '../../../node/log/journal/recovery.ts';
+import { JournalDamagedError } from '../../../node/storage/log/errors.ts';
+import { RecordType, recordBytes } from '../../../node/storage/log/journal/record.ts';
+import { MARK_PAYLOAD_BYTES } from '../../../node/storage/log/journal/record-body.ts';
+import type { Recovered } from '../../../node/storage/log/journal/recovery.ts';
 import {
   openSegment,
   type ScannedSegment,
   scanSegment,
-} from '../../../node/log/journal/segment-reader.ts';
+} from '../../../node/storage/log/journal/segment-reader.ts';
 import {
   appendNow,
   recover,

@@ -4,17 +4,17 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { mock, test } from 'node:test';
-import { verifyData } from '../../../node/cli/log/verify.ts';
-import { openDataDirs } from '../../../node/log/data-dir.ts';
+import { exitCodeOf } from '../../../node/server/runtime/halt.ts';
+import { openDataDirs } from '../../../node/storage/log/data-dir.ts';
 import {
   ApacheDataError,
   DataDirLockedError,
   JournalMissingError,
-} from '../../../node/log/errors.ts';
-import { recoverJournal } from '../../../node/log/journal/recovery.ts';
-import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/layout.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { exitCodeOf } from '../../../node/runtime/halt.ts';
+} from '../../../node/storage/log/errors.ts';
+import { recoverJournal } from '../../../node/storage/log/journal/recovery.ts';
+import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/storage/log/layout.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { verifyData } from '../../../node/tools/cli/log/verify.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /** These tests need no lock retries. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
-import { explainDiskError } from '../../../node/log/errors.ts';
+import { explainDiskError } from '../../../node/storage/log/errors.ts';
 
 test('a permission error for a temporary file reports its directory', () => {
   const temporary = path.join(os.tmpdir(), 'picket-voters-never-made.tmp');

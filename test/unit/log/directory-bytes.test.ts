@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { watchDiskStalls } from '../../../node/log/disk-stalls.ts';
-import { directoryBytes } from '../../../node/log/file-system.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import { watchDiskStalls } from '../../../node/storage/log/disk-stalls.ts';
+import { directoryBytes } from '../../../node/storage/log/file-system.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 test('a directory is not read while a change may hold its lock, or the disk stalls', async () => {

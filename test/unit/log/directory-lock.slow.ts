@@ -4,13 +4,17 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it, mock } from 'node:test';
-import { DataDirLockedError } from '../../../node/log/errors.ts';
-import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/layout.ts';
-import { type LockOptions, lockDirectory, lockOwner } from '../../../node/log/lock/lock-file.ts';
+import { DataDirLockedError } from '../../../node/storage/log/errors.ts';
+import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/storage/log/layout.ts';
+import {
+  type LockOptions,
+  lockDirectory,
+  lockOwner,
+} from '../../../node/storage/log/lock/lock-file.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-const MODULE = new URL('../../../node/log/lock/lock-file.js', import.meta.url).href;
+const MODULE = new URL('../../../node/storage/log/lock/lock-file.js', import.meta.url).href;
 const NAMESPACE = ['unshare', '-pf', '--mount-proc', '--kill-child'];
 const hasNamespaces = spawnSync('unshare', ['-pf', '--mount-proc', 'true']).status === 0;
 const skip = !hasNamespaces && 'this user may not create a pid namespace';

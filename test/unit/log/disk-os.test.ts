@@ -1,4 +1,4 @@
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { diskContract } from '../../contract/disk-contract.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

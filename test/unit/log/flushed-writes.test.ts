@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import type { Done } from '../../../node/log/disk.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import type { Done } from '../../../node/storage/log/disk.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 test('without O_DSYNC a durable write succeeds only if its flush does', async (t) => {

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { DiskFullError } from '../../../node/log/errors.ts';
-import { END_MARK_BYTES } from '../../../node/log/journal/end-mark.ts';
-import { type BatchReport, largeRecordBytes } from '../../../node/log/journal/journal.ts';
-import { readJournal } from '../../../node/log/journal/journal-reader.ts';
+import { DiskFullError } from '../../../node/storage/log/errors.ts';
+import { END_MARK_BYTES } from '../../../node/storage/log/journal/end-mark.ts';
+import { type BatchReport, largeRecordBytes } from '../../../node/storage/log/journal/journal.ts';
+import { readJournal } from '../../../node/storage/log/journal/journal-reader.ts';
 import {
   ALLOCATION_RATIO,
   isSnapshotDue,
   LOG_BYTES_MIN,
-} from '../../../node/log/snapshots/retention.ts';
+} from '../../../node/storage/log/snapshots/retention.ts';
 import {
   appendNow,
   JOURNAL,

@@ -5,9 +5,9 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { openDataDirs } from '../../../node/log/data-dir.ts';
-import { recoverJournal } from '../../../node/log/journal/recovery.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+import { openDataDirs } from '../../../node/storage/log/data-dir.ts';
+import { recoverJournal } from '../../../node/storage/log/journal/recovery.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const APPENDER = fileURLToPath(new URL('../../helpers/storage/log-appender.js', import.meta.url));

@@ -1,7 +1,7 @@
 /** Compares the other lists of a data directory's entries with log/layout.ts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as layout from '../../../node/log/layout.ts';
+import * as layout from '../../../node/storage/log/layout.ts';
 import { PYTHON_SKIP_REASON, runWithPeerData } from '../../helpers/commands/ansible.ts';
 import { rowsOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';

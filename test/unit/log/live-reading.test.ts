@@ -1,14 +1,14 @@
 /** Tools read the journal while the server concurrently writes, purges and recycles segments. */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import { readStableReport } from '../../../node/cli/log/stable-report.ts';
-import type { DataReport } from '../../../node/cli/log/verify.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { JournalDamagedError } from '../../../node/log/errors.ts';
-import { findJournal, readSegments } from '../../../node/log/journal/journal-files.ts';
-import type { Recovered } from '../../../node/log/journal/recovery.ts';
-import { segmentName } from '../../../node/log/journal/segment-header.ts';
-import { openSegment, scanSegment } from '../../../node/log/journal/segment-reader.ts';
+import { JournalDamagedError } from '../../../node/storage/log/errors.ts';
+import { findJournal, readSegments } from '../../../node/storage/log/journal/journal-files.ts';
+import type { Recovered } from '../../../node/storage/log/journal/recovery.ts';
+import { segmentName } from '../../../node/storage/log/journal/segment-header.ts';
+import { openSegment, scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
+import { readStableReport } from '../../../node/tools/cli/log/stable-report.ts';
+import type { DataReport } from '../../../node/tools/cli/log/verify.ts';
 import {
   appendNow,
   JOURNAL,

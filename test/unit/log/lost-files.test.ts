@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { JournalDamagedError, OldJournalError } from '../../../node/log/errors.ts';
+import { JournalDamagedError, OldJournalError } from '../../../node/storage/log/errors.ts';
 import {
   appendNow,
   JOURNAL,

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { CONFIG_PATH } from '../../../node/core/tree/special-znodes.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { findJournal, readSegment } from '../../../node/log/journal/journal-files.ts';
-import { readJournalSummary } from '../../../node/log/journal/journal-reader.ts';
-import { RecordType } from '../../../node/log/journal/record.ts';
-import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
-import { readPicketData } from '../../../node/offline/picket-data.ts';
+import { findJournal, readSegment } from '../../../node/storage/log/journal/journal-files.ts';
+import { readJournalSummary } from '../../../node/storage/log/journal/journal-reader.ts';
+import { RecordType } from '../../../node/storage/log/journal/record.ts';
+import { scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
+import { readPicketData } from '../../../node/storage/offline/picket-data.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   appendNow,

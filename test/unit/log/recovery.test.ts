@@ -1,15 +1,15 @@
 /** Recovery of undamaged journals. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decodeCbor, encodeCbor } from '../../../node/common/formats/cbor.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { decodeCbor, encodeCbor } from '../../../node/formats/cbor.ts';
-import { ForeignJournalError, JournalDamagedError } from '../../../node/log/errors.ts';
-import { EMPTY_STATE } from '../../../node/log/journal/fold.ts';
+import { ForeignJournalError, JournalDamagedError } from '../../../node/storage/log/errors.ts';
+import { EMPTY_STATE } from '../../../node/storage/log/journal/fold.ts';
 import {
   decodeSegmentBegin,
   encodeSegmentBegin,
-} from '../../../node/log/journal/segment-header.ts';
+} from '../../../node/storage/log/journal/segment-header.ts';
 import {
   appendNow,
   JOURNAL,

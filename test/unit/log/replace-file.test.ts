@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { replaceFileSync } from '../../../node/log/replace-file.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
+import { replaceFileSync } from '../../../node/storage/log/replace-file.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 test('a replacement keeps the given owner and mode, and removes a stale temporary file', () => {

@@ -1,7 +1,7 @@
 /** The write overhead of snapshots relative to the journal. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isSnapshotDue, SNAPSHOT_RATIO } from '../../../node/log/snapshots/retention.ts';
+import { isSnapshotDue, SNAPSHOT_RATIO } from '../../../node/storage/log/snapshots/retention.ts';
 
 const MIB = 1024 * 1024;
 const LOG_MIB = 4000;

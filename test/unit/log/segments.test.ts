@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { DiskFullError, WritesDroppedError } from '../../../node/log/errors.ts';
-import { RecordType } from '../../../node/log/journal/record.ts';
-import { openSegment, scanSegment } from '../../../node/log/journal/segment-reader.ts';
+import { DiskFullError, WritesDroppedError } from '../../../node/storage/log/errors.ts';
+import { RecordType } from '../../../node/storage/log/journal/record.ts';
+import { openSegment, scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
 import {
   appendNow,
   JOURNAL,

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { JournalDamagedError } from '../../../node/log/errors.ts';
-import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import { RecordType } from '../../../node/log/journal/record.ts';
-import { openSegment, scanSegment } from '../../../node/log/journal/segment-reader.ts';
+import { JournalDamagedError } from '../../../node/storage/log/errors.ts';
+import { readJournal } from '../../../node/storage/log/journal/journal-reader.ts';
+import { RecordType } from '../../../node/storage/log/journal/record.ts';
+import { openSegment, scanSegment } from '../../../node/storage/log/journal/segment-reader.ts';
 import {
   appendNow,
   JOURNAL,

@@ -9,11 +9,20 @@ import { errorCode } from '../../../node/core/system-error.ts';
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { TreeImage } from '../../../node/core/tree/tree-image.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import type { Done } from '../../../node/log/disk.ts';
-import { SnapshotDamagedError } from '../../../node/log/errors.ts';
-import type { SnapshotNode, SnapshotSource } from '../../../node/log/snapshots/snapshot-format.ts';
-import { loadSnapshot, verifySnapshot } from '../../../node/log/snapshots/snapshot-reader.ts';
-import { type SnapshotReport, writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
+import type { Done } from '../../../node/storage/log/disk.ts';
+import { SnapshotDamagedError } from '../../../node/storage/log/errors.ts';
+import type {
+  SnapshotNode,
+  SnapshotSource,
+} from '../../../node/storage/log/snapshots/snapshot-format.ts';
+import {
+  loadSnapshot,
+  verifySnapshot,
+} from '../../../node/storage/log/snapshots/snapshot-reader.ts';
+import {
+  type SnapshotReport,
+  writeSnapshot,
+} from '../../../node/storage/log/snapshots/snapshot-writer.ts';
 import {
   createSnapshotSource,
   node,

@@ -5,9 +5,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { epochOf } from '../../../node/core/zxid.ts';
-import { JournalDamagedError } from '../../../node/log/errors.ts';
-import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import type { Recovered } from '../../../node/log/journal/recovery.ts';
+import { JournalDamagedError } from '../../../node/storage/log/errors.ts';
+import { readJournal } from '../../../node/storage/log/journal/journal-reader.ts';
+import type { Recovered } from '../../../node/storage/log/journal/recovery.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   appendNow,

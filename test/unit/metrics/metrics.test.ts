@@ -1,11 +1,11 @@
 /** Metrics derived from the core's inputs and outputs, the tree and its watches. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { MetricsRegistry } from '../../../node/common/metrics/metrics.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { PeerState } from '../../../node/core/zab/election/vote.ts';
-import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
-import { PortStats } from '../../../node/net/client/connection-stats.ts';
-import { Replica } from '../../../node/replica/replica.ts';
+import { PortStats } from '../../../node/server/net/client/connection-stats.ts';
+import { Replica } from '../../../node/storage/replica/replica.ts';
 import { message, nonZeroCounters, role, setUp } from '../../helpers/admin/metrics-fixture.ts';
 import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 

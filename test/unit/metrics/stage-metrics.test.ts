@@ -1,20 +1,20 @@
 /** Latency and queue metrics for each stage of the request pipeline. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { MetricsRegistry } from '../../../node/common/metrics/metrics.ts';
+import { Summary } from '../../../node/common/metrics/summary.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
-import { encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
-import { Summary } from '../../../node/metrics/summary.ts';
-import { QuorumLink } from '../../../node/net/peer/quorum-link.ts';
-import { PrepMetrics } from '../../../node/proposals/prep-meter.ts';
-import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
-import { PauseMonitor } from '../../../node/runtime/pause-monitor.ts';
-import type { Pending } from '../../../node/sessions/pending-request.ts';
-import { SessionQueue } from '../../../node/sessions/session-queue.ts';
+import { QuorumLink } from '../../../node/server/net/peer/quorum-link.ts';
+import { PrepMetrics } from '../../../node/server/proposals/prep-meter.ts';
+import { ProposalWindow } from '../../../node/server/proposals/proposal-window.ts';
+import { PauseMonitor } from '../../../node/server/runtime/pause-monitor.ts';
+import type { Pending } from '../../../node/server/sessions/pending-request.ts';
+import { SessionQueue } from '../../../node/server/sessions/session-queue.ts';
 import {
   countAndSum,
   message,

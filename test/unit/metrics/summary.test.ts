@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { SizeStats, Summary, SummarySet } from '../../../node/common/metrics/summary.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { SizeStats, Summary, SummarySet } from '../../../node/metrics/summary.ts';
 
 function createSummary(values: readonly number[]): Summary {
   const summary = new Summary();

@@ -1,9 +1,9 @@
 /** The bridge state in `picket status` when the leader supports only `srvr`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
-import { collectBridges } from '../../../node/ensemble/bridge-status.ts';
-import type { StatusResponse } from '../../../node/ensemble/query-server.ts';
+import { decodeBoards } from '../../../node/server/ensemble/boards-response.ts';
+import { collectBridges } from '../../../node/server/ensemble/bridge-status.ts';
+import type { StatusResponse } from '../../../node/server/ensemble/query-server.ts';
 
 function bridgeStateWithLeader(version: string): string | undefined {
   const mqtt = { state: 'standby', reason: '', lag: 0, resyncs: 0 };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
-import type { MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
+import type { MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
 import { CatchUpBench, type Page } from '../../helpers/mqtt/catch-up-bench.ts';
 import { multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
 

@@ -4,9 +4,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { ChangeRing } from '../../../node/mqtt/change-ring.ts';
-import type { CommittedChange } from '../../../node/mqtt/committed-change.ts';
-import { ringLimits } from '../../../node/mqtt/limits.ts';
+import { ChangeRing } from '../../../node/server/mqtt/change-ring.ts';
+import type { CommittedChange } from '../../../node/server/mqtt/committed-change.ts';
+import { ringLimits } from '../../../node/server/mqtt/limits.ts';
 
 function change(zxid: number, index = 0, bytes = 0): CommittedChange {
   return {

@@ -1,7 +1,7 @@
 /** A commit only records its changes. They are published after its reply. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FlushScheduler } from '../../../node/net/client/flush-scheduler.ts';
+import { FlushScheduler } from '../../../node/server/net/client/flush-scheduler.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { FakeTree } from '../../helpers/mqtt/mqtt.ts';
 

@@ -1,7 +1,7 @@
 /** Every server receives each cursor, so the leader does not publish one for every change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
+import { BRIDGE_LIMITS } from '../../../node/server/mqtt/limits.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { FakeTree } from '../../helpers/mqtt/mqtt.ts';
 

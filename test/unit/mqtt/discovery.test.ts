@@ -1,10 +1,10 @@
 /** The list of Home Assistant devices lets the next reporter remove them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BrokerLink } from '../../../node/mqtt/broker-link.ts';
-import { Discovery } from '../../../node/mqtt/home-assistant/discovery.ts';
-import { BRIDGE_LIMITS as limits } from '../../../node/mqtt/limits.ts';
-import type { Outbox } from '../../../node/mqtt/outbox.ts';
+import type { BrokerLink } from '../../../node/server/mqtt/broker-link.ts';
+import { Discovery } from '../../../node/server/mqtt/home-assistant/discovery.ts';
+import { BRIDGE_LIMITS as limits } from '../../../node/server/mqtt/limits.ts';
+import type { Outbox } from '../../../node/server/mqtt/outbox.ts';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
 import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';

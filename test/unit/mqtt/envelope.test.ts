@@ -13,8 +13,8 @@ import {
   encodeState,
   parsePeerState,
   parseStatePath,
-} from '../../../node/mqtt/envelope.ts';
-import { endOf } from '../../../node/mqtt/event-chain.ts';
+} from '../../../node/server/mqtt/envelope.ts';
+import { endOf } from '../../../node/server/mqtt/event-chain.ts';
 
 const DATA_BYTES_MAX = 1000;
 

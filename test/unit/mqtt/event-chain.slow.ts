@@ -1,9 +1,9 @@
 /** The chain of events, as a subscriber sees it who follows the released rule. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import { decodeCursor } from '../../../node/mqtt/envelope.ts';
-import { FAST_FAILOVER_LIMITS } from '../../../node/mqtt/limits.ts';
+import type { MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import { decodeCursor } from '../../../node/server/mqtt/envelope.ts';
+import { FAST_FAILOVER_LIMITS } from '../../../node/server/mqtt/limits.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { FakeTree, type ReceivedEvent } from '../../helpers/mqtt/mqtt.ts';
 import { RuleSubscriber } from '../../helpers/mqtt/subscriber-rule.ts';

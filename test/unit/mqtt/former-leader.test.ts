@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { MqttBridge } from '../../../node/mqtt/bridge.ts';
-import type { BrokerLink, LinkEvents } from '../../../node/mqtt/broker-link.ts';
-import { encodeCursor } from '../../../node/mqtt/envelope.ts';
+import { MqttBridge } from '../../../node/server/mqtt/bridge.ts';
+import type { BrokerLink, LinkEvents } from '../../../node/server/mqtt/broker-link.ts';
+import { encodeCursor } from '../../../node/server/mqtt/envelope.ts';
 import { FakeTree, quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 

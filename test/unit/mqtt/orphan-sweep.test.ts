@@ -1,11 +1,11 @@
 /** The orphan sweep, with a fake link and a virtual clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BrokerLink } from '../../../node/mqtt/broker-link.ts';
-import { DeletedPaths } from '../../../node/mqtt/deleted-paths.ts';
-import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
-import { OrphanSweep } from '../../../node/mqtt/orphan-sweep.ts';
-import { PathFilter } from '../../../node/mqtt/path-filter.ts';
+import type { BrokerLink } from '../../../node/server/mqtt/broker-link.ts';
+import { DeletedPaths } from '../../../node/server/mqtt/deleted-paths.ts';
+import { BRIDGE_LIMITS } from '../../../node/server/mqtt/limits.ts';
+import { OrphanSweep } from '../../../node/server/mqtt/orphan-sweep.ts';
+import { PathFilter } from '../../../node/server/mqtt/path-filter.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 

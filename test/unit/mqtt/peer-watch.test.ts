@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
-import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
-import { PeerWatch } from '../../../node/mqtt/peer-watch.ts';
+import { BRIDGE_LIMITS } from '../../../node/server/mqtt/limits.ts';
+import { PeerWatch } from '../../../node/server/mqtt/peer-watch.ts';
 import { board, ensemble, UNKNOWN_BOARD } from '../../helpers/boards/board-views.ts';
 import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 

@@ -6,10 +6,10 @@ import { setImmediate } from 'node:timers/promises';
 import v8 from 'node:v8';
 import vm from 'node:vm';
 import mqtt from 'mqtt';
-import { BrokerConnection } from '../../../node/mqtt/broker-connection.ts';
-import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
-import { Outbox } from '../../../node/mqtt/outbox.ts';
-import { RefusedPackets } from '../../../node/mqtt/refused-packets.ts';
+import { BrokerConnection } from '../../../node/server/mqtt/broker-connection.ts';
+import { BRIDGE_LIMITS } from '../../../node/server/mqtt/limits.ts';
+import { Outbox } from '../../../node/server/mqtt/outbox.ts';
+import { RefusedPackets } from '../../../node/server/mqtt/refused-packets.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 

@@ -1,15 +1,15 @@
 /** MQTT requests: validation, access rules, receipts, order and limits. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ZooKeeperError } from '../../../node/client/client-error.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { ZooKeeperError } from '../../../node/client/session/client-error.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { ANYONE, Perms, READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { ttlOf } from '../../../node/core/tree/owner.ts';
-import { isPublic } from '../../../node/mqtt/requests/access.ts';
-import { RECEIPTS_PATH } from '../../../node/mqtt/requests/receipts.ts';
-import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { isPublic } from '../../../node/server/mqtt/requests/access.ts';
+import { RECEIPTS_PATH } from '../../../node/server/mqtt/requests/receipts.ts';
+import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { RequestBench } from '../../helpers/mqtt/request-bench.ts';
 import { create, remove, setAcl, setData } from '../../helpers/tree/tree-driver.ts';
 

@@ -1,7 +1,7 @@
 /** A resync that shares a distant broker's capacity with a steady stream of writes. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { BRIDGE_LIMITS, ringLimits } from '../../../node/mqtt/limits.ts';
+import { BRIDGE_LIMITS, ringLimits } from '../../../node/server/mqtt/limits.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { FakeTree } from '../../helpers/mqtt/mqtt.ts';
 

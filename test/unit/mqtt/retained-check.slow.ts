@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bridgeGauges } from '../../../node/core/bridge-report.ts';
-import type { MqttBridge, MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
+import type { MqttBridge, MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
 import { ForgetfulBroker } from '../../helpers/mqtt/forgetful-broker.ts';
 import { FakeTree } from '../../helpers/mqtt/mqtt.ts';
 

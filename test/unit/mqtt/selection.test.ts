@@ -4,9 +4,9 @@ import { describe, test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
-import type { MqttBridge, MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import { PathFilter } from '../../../node/mqtt/path-filter.ts';
-import { treeSource } from '../../../node/mqtt/peer-bridge.ts';
+import type { MqttBridge, MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import { PathFilter } from '../../../node/server/mqtt/path-filter.ts';
+import { treeSource } from '../../../node/server/mqtt/peer-bridge.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { FakeTree } from '../../helpers/mqtt/mqtt.ts';
 

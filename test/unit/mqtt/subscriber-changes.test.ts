@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import type { MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
+import type { MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
 import {
   type FollowOptions,
   followTree,
   type TreeChange,
   type Znode,
-} from '../../../node/mqtt/subscriber/mqtt.ts';
-import { differenceOf } from '../../../node/mqtt/subscriber/tree-difference.ts';
-import { TICK_MS } from '../../../node/mqtt/subscriber/tree-follower.ts';
+} from '../../../node/server/mqtt/subscriber/mqtt.ts';
+import { differenceOf } from '../../../node/server/mqtt/subscriber/tree-difference.ts';
+import { TICK_MS } from '../../../node/server/mqtt/subscriber/tree-follower.ts';
 import { CatchUpBench } from '../../helpers/mqtt/catch-up-bench.ts';
 import { multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
 

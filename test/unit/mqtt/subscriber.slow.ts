@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { isInSubtree } from '../../../node/core/tree/path.ts';
-import type { MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
-import { followTree } from '../../../node/mqtt/subscriber/mqtt.ts';
-import { TICK_MS, TreeFollower } from '../../../node/mqtt/subscriber/tree-follower.ts';
+import type { MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
+import { followTree } from '../../../node/server/mqtt/subscriber/mqtt.ts';
+import { TICK_MS, TreeFollower } from '../../../node/server/mqtt/subscriber/tree-follower.ts';
 import { CatchUpBench } from '../../helpers/mqtt/catch-up-bench.ts';
 import { create, multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
 

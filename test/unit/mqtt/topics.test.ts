@@ -8,7 +8,7 @@ import {
   TOPIC_BYTES_MAX,
   TOPIC_LEVELS_MAX,
   topicToPath,
-} from '../../../node/mqtt/topics.ts';
+} from '../../../node/server/mqtt/topics.ts';
 
 const BASE = 'site/picket';
 

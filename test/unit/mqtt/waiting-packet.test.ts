@@ -1,9 +1,9 @@
 /** A message can wait in the outbox for seconds, and its znode can become private meanwhile. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MqttBridge } from '../../../node/mqtt/bridge.ts';
-import type { LinkEvents } from '../../../node/mqtt/broker-link.ts';
-import { encodeCursor } from '../../../node/mqtt/envelope.ts';
+import { MqttBridge } from '../../../node/server/mqtt/bridge.ts';
+import type { LinkEvents } from '../../../node/server/mqtt/broker-link.ts';
+import { encodeCursor } from '../../../node/server/mqtt/envelope.ts';
 import { FakeTree, quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 

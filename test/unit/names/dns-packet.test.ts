@@ -4,9 +4,9 @@ import dgram from 'node:dgram';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
+import { decodeResponse, encodeQuery, RecordType } from '../../../node/common/names/dns-packet.ts';
+import { queryUdp } from '../../../node/common/names/udp-query.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { decodeResponse, encodeQuery, RecordType } from '../../../node/names/dns-packet.ts';
-import { queryUdp } from '../../../node/names/udp-query.ts';
 
 const QUESTION = { id: 7, name: 'pi.local', type: RecordType.a };
 /** Type A, class IN with the cache flush bit, a TTL, and the length of an address. */

@@ -1,7 +1,7 @@
 /** The choice of the address that other boards are told to use. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rankAddresses } from '../../../node/names/own-addresses.ts';
+import { rankAddresses } from '../../../node/common/names/own-addresses.ts';
 
 /** Each entry is `INTERFACE CIDR`, optionally with `via GATEWAY METRIC` or `tunnel`. */
 function rank(entries: readonly string[], peers: readonly string[] = []): string[] {

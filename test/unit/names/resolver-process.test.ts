@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { createChildLookup } from '../../../node/names/resolver-process.ts';
-import { waitFor } from '../../../node/names/waiting.ts';
+import { createChildLookup } from '../../../node/common/names/resolver-process.ts';
+import { waitFor } from '../../../node/common/names/waiting.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 

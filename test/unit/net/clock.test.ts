@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { test } from 'node:test';
-import { systemClock } from '../../../node/net/system-clock.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import { type ClockUnderTest, clockContract } from '../../contract/clock-contract.ts';
 import { VirtualClock, VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { eventually } from '../../helpers/system/processes.ts';

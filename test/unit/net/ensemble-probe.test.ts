@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { type TestContext, test } from 'node:test';
+import type { EnsembleReport } from '../../../node/common/jute/ensemble-report.ts';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
-import type { EnsembleReport } from '../../../node/jute/ensemble-report.ts';
-import { EnsembleProbe } from '../../../node/net/peer/ensemble-probe.ts';
-import { systemNetwork } from '../../../node/net/system-network.ts';
+import { EnsembleProbe } from '../../../node/server/net/peer/ensemble-probe.ts';
+import { systemNetwork } from '../../../node/server/net/system-network.ts';
 import { clusterKey, NEW_KEY, OLD_KEY, ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 

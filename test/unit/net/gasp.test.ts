@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { decodeGasp, encodeGasp, type Gasp, GaspPort } from '../../../node/net/peer/gasp-port.ts';
+import {
+  decodeGasp,
+  encodeGasp,
+  type Gasp,
+  GaspPort,
+} from '../../../node/server/net/peer/gasp-port.ts';
 import { MIXED_ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
 import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';

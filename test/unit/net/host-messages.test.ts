@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseBoardFacts } from '../../../node/core/boards/board-facts.ts';
-import { decodeHostAgentMessage, type HostReading } from '../../../node/net/local/host-messages.ts';
+import {
+  decodeHostAgentMessage,
+  type HostReading,
+} from '../../../node/server/net/local/host-messages.ts';
 
 function decodeReadings(...items: readonly unknown[]): readonly HostReading[] {
   const message = decodeHostAgentMessage(

@@ -4,16 +4,16 @@ import { once } from 'node:events';
 import net from 'node:net';
 import os from 'node:os';
 import { type TestContext, test } from 'node:test';
-import { setSystemLookup } from '../../../node/names/system-lookup.ts';
-import { findListenAddress } from '../../../node/net/listen-address.ts';
-import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
+import { setSystemLookup } from '../../../node/common/names/system-lookup.ts';
+import { findListenAddress } from '../../../node/server/net/listen-address.ts';
+import { Listener, type ListenerOptions } from '../../../node/server/net/listener.ts';
 import {
   dial,
   type NameResolver,
   RESOLVE_INTERVAL_MS,
   systemResolver,
-} from '../../../node/net/names.ts';
-import { bindUdp, systemNetwork } from '../../../node/net/system-network.ts';
+} from '../../../node/server/net/names.ts';
+import { bindUdp, systemNetwork } from '../../../node/server/net/system-network.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';

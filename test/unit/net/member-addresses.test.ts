@@ -1,8 +1,8 @@
 /** Which sources count as the address of a member. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemberAddresses } from '../../../node/net/peer/member-addresses.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
+import { MemberAddresses } from '../../../node/server/net/peer/member-addresses.ts';
 
 test('names are resolved, and again when an unknown address appears', async () => {
   let address = '10.0.0.2';

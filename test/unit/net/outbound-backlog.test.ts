@@ -1,7 +1,7 @@
 /** The total outbound backlog of a port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OutboundBacklog } from '../../../node/net/client/outbound-backlog.ts';
+import { OutboundBacklog } from '../../../node/server/net/client/outbound-backlog.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 test('OutboundBacklog sums the latest backlog of each connection and finds the largest', () => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import {
   HANDSHAKES_MAX,
   PendingHandshakes,
-} from '../../../node/net/peer/security/pending-handshakes.ts';
+} from '../../../node/server/net/peer/security/pending-handshakes.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 
 test('a flood from one address evicts only its own handshakes, and stale ones', () => {

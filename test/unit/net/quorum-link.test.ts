@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { encodeMessage } from '../../../node/common/jute/quorum-packet.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { QuorumLink } from '../../../node/net/peer/quorum-link.ts';
+import { QuorumLink } from '../../../node/server/net/peer/quorum-link.ts';
 import { FakeSocket } from '../../helpers/clients/client-bench.ts';
 
 const TXN = new Uint8Array(20);

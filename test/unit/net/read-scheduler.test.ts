@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { ReadScheduler } from '../../../node/net/client/read-scheduler.ts';
+import { ReadScheduler } from '../../../node/server/net/client/read-scheduler.ts';
 import { ClientServiceHarness } from '../../helpers/clients/client-bench.ts';
 
 const FRAME_MS = 20;

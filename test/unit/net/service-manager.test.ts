@@ -1,7 +1,7 @@
 /** Notifications sent to systemd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ServiceManager } from '../../../node/net/local/service-manager.ts';
+import { ServiceManager } from '../../../node/server/net/local/service-manager.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { NotifySocket, notifySkipReason } from '../../helpers/system/notify-socket.ts';
 import { eventually } from '../../helpers/system/processes.ts';

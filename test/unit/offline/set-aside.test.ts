@@ -4,8 +4,8 @@ import { on } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import type { DataDirs } from '../../../node/log/layout.ts';
-import { setAside } from '../../../node/offline/set-aside.ts';
+import type { DataDirs } from '../../../node/storage/log/layout.ts';
+import { setAside } from '../../../node/storage/offline/set-aside.ts';
 import { PYTHON_SKIP_REASON, runWithPeerData } from '../../helpers/commands/ansible.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

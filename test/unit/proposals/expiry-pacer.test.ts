@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
-import { ExpiryPacer } from '../../../node/proposals/expiry-pacer.ts';
+import { ExpiryPacer } from '../../../node/server/proposals/expiry-pacer.ts';
 
 test('an expired session does not wait behind expired znodes', () => {
   const tree = new DataTree();

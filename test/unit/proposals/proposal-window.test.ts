@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '../../../node/core/limits.ts';
-import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
+import { ProposalWindow } from '../../../node/server/proposals/proposal-window.ts';
 import { createRequest, LeaderHarness } from '../../helpers/tree/leader-bench.ts';
 import { SESSION } from '../../helpers/tree/tree-driver.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EventLog } from '../../../node/admin/events/event-log.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
-import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
+import { EventLog } from '../../../node/server/admin/events/event-log.ts';
+import { createQuotaWarner } from '../../../node/server/proposals/quota-warnings.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 test('the public event list in the web UI omits the path of an exceeded quota', () => {

@@ -6,7 +6,7 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
 import { History } from '../../../node/core/zab/history.ts';
 import type { RequestMessage } from '../../../node/core/zab/messages.ts';
-import { BatchProposer } from '../../../node/proposals/batch-proposer.ts';
+import { BatchProposer } from '../../../node/server/proposals/batch-proposer.ts';
 import { LeaderHarness } from '../../helpers/tree/leader-bench.ts';
 
 function request(opCode: number): RequestMessage {

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { totalmem } from 'node:os';
 import { test } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { Preparer } from '../../../node/core/request/prepare.ts';
 import type { WriteRequest } from '../../../node/core/request/requests.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
-import { TreeLimit } from '../../../node/proposals/tree-limit.ts';
+import { TreeLimit } from '../../../node/server/proposals/tree-limit.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { create, errOf, header, multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
 

@@ -4,6 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decodeTxn, encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -13,9 +15,7 @@ import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
-import { decodeTxn, encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { TxnBuilder } from '../../../node/proposals/txn-builder.ts';
+import { TxnBuilder } from '../../../node/server/proposals/txn-builder.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { CLOSE, create, dump, multi } from '../../helpers/tree/tree-driver.ts';

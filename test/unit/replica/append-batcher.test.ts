@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, it } from 'node:test';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
-import { AppendBatcher } from '../../../node/replica/append-batcher.ts';
+import { AppendBatcher } from '../../../node/storage/replica/append-batcher.ts';
 
 let appended: { records: readonly JournalRecord[]; committed: number; onDurable: () => void }[];
 let durable: number[];

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { DivergenceGuard } from '../../../node/replica/divergence-guard.ts';
-import { Quarantine } from '../../../node/replica/quarantine.ts';
-import { Replica } from '../../../node/replica/replica.ts';
+import { DivergenceGuard } from '../../../node/storage/replica/divergence-guard.ts';
+import { Quarantine } from '../../../node/storage/replica/quarantine.ts';
+import { Replica } from '../../../node/storage/replica/replica.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';

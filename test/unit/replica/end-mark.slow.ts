@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { JournalDamagedError, OldJournalError } from '../../../node/log/errors.ts';
-import { END_MARK_NAME, readEndMark } from '../../../node/log/journal/end-mark.ts';
-import { EMPTY_STATE } from '../../../node/log/journal/fold.ts';
-import { readJournal } from '../../../node/log/journal/journal-reader.ts';
+import { JournalDamagedError, OldJournalError } from '../../../node/storage/log/errors.ts';
+import { END_MARK_NAME, readEndMark } from '../../../node/storage/log/journal/end-mark.ts';
+import { EMPTY_STATE } from '../../../node/storage/log/journal/fold.ts';
+import { readJournal } from '../../../node/storage/log/journal/journal-reader.ts';
 import {
   COPY_ON_WRITE_MARK_INTERVAL_MS,
   MARK_INTERVAL_MS,
   MarkSchedule,
-} from '../../../node/log/journal/mark-schedule.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
+} from '../../../node/storage/log/journal/mark-schedule.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { ScrubbedStore } from '../../helpers/storage/scrubbed-store.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { GarbageLimit } from '../../../node/replica/garbage-limit.ts';
+import { GarbageLimit } from '../../../node/storage/replica/garbage-limit.ts';
 
 const MIB = 1024 * 1024;
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { SnapshotDamagedError } from '../../../node/log/errors.ts';
+import { SnapshotDamagedError } from '../../../node/storage/log/errors.ts';
 import { ScrubbedStore } from '../../helpers/storage/scrubbed-store.ts';
 import { SimCrash, type SimDisk } from '../../helpers/storage/sim-disk.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import type { Disk } from '../../../node/log/disk.ts';
-import { Quarantine } from '../../../node/replica/quarantine.ts';
+import type { Disk } from '../../../node/storage/log/disk.ts';
+import { Quarantine } from '../../../node/storage/replica/quarantine.ts';
 import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const DIRS = { dataDir: '/data', dataLogDir: '/log' };

@@ -1,6 +1,9 @@
 /** The in-memory state after replaying a journal of any length. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeTxn } from '../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { MetricsRegistry } from '../../../node/common/metrics/metrics.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import type { WriteRequest } from '../../../node/core/request/requests.ts';
 import {
@@ -10,12 +13,12 @@ import {
 } from '../../../node/core/zab/history.ts';
 import type { JournalRecord, TxnRecord } from '../../../node/core/zab/journal-record.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import { encodeTxn } from '../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { type JournalReadResult, readJournal } from '../../../node/log/journal/journal-reader.ts';
-import type { CommittedSink } from '../../../node/log/journal/replay.ts';
-import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
-import { type OpenedStore, Store } from '../../../node/replica/store.ts';
+import {
+  type JournalReadResult,
+  readJournal,
+} from '../../../node/storage/log/journal/journal-reader.ts';
+import type { CommittedSink } from '../../../node/storage/log/journal/replay.ts';
+import { type OpenedStore, Store } from '../../../node/storage/replica/store.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { options } from '../../helpers/storage/log-journal.ts';

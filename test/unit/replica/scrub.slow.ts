@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { attempt } from '../../../node/common/formats/optional-files.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { attempt } from '../../../node/formats/optional-files.ts';
-import { JournalDamagedError } from '../../../node/log/errors.ts';
-import { readEndMark } from '../../../node/log/journal/end-mark.ts';
+import { JournalDamagedError } from '../../../node/storage/log/errors.ts';
+import { readEndMark } from '../../../node/storage/log/journal/end-mark.ts';
 import { ScrubbedStore } from '../../helpers/storage/scrubbed-store.ts';
 import { simError } from '../../helpers/storage/sim-file.ts';
 

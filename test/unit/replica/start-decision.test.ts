@@ -1,8 +1,8 @@
 /** The startup decision, over all combinations of configuration and stored state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readConfig } from '../../../node/config/load-config.ts';
-import { decideStart, type StartState } from '../../../node/replica/start-decision.ts';
+import { readConfig } from '../../../node/common/config/load-config.ts';
+import { decideStart, type StartState } from '../../../node/storage/replica/start-decision.ts';
 
 const line = (sid: number, role = 'participant'): string =>
   `server.${sid}=b${sid}:2888:3888:${role}\n`;

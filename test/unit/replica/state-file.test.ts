@@ -1,8 +1,8 @@
 /** The checksum of `ensemble`, `voters` and `superseded`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseStateLines } from '../../../node/replica/state-file.ts';
-import { formatVotersFile } from '../../../node/replica/voters-file.ts';
+import { parseStateLines } from '../../../node/storage/replica/state-file.ts';
+import { formatVotersFile } from '../../../node/storage/replica/voters-file.ts';
 
 const LISTS = ['1:2:3', '1:2:4'];
 const STORED = `# The servers with a vote when this peer last served.

@@ -3,18 +3,18 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { parseConfiguration } from '../../../node/core/zab/membership/parse-membership.ts';
-import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import {
   decodeEnsembleReport,
   type EnsembleReport,
   encodeEnsembleReport,
   FINGERPRINTS_MAX,
-} from '../../../node/jute/ensemble-report.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
-import { ForkWatch } from '../../../node/runtime/fork-watch.ts';
-import { Lineage } from '../../../node/runtime/lineage.ts';
+} from '../../../node/common/jute/ensemble-report.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
+import { parseConfiguration } from '../../../node/core/zab/membership/parse-membership.ts';
+import type { ZabMessage } from '../../../node/core/zab/messages.ts';
+import { ForkWatch } from '../../../node/server/runtime/fork-watch.ts';
+import { Lineage } from '../../../node/server/runtime/lineage.ts';
+import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { KeyCheck } from '../../../node/runtime/key-check.ts';
+import { KeyCheck } from '../../../node/server/runtime/key-check.ts';
 import { clusterKey, NEW_KEY, OLD_KEY, ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';

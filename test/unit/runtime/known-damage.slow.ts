@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RestartOutcome } from '../../../node/core/boards/self-care.ts';
-import { replaceFileSync } from '../../../node/log/replace-file.ts';
+import { replaceFileSync } from '../../../node/storage/log/replace-file.ts';
 import { flipByte, listFiles, RepairScene } from '../../helpers/sim/repair-scene.ts';
 import type { SimBoard } from '../../sim/world/sim-board.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { watchDiskStalls } from '../../../node/log/disk-stalls.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
-import { LogFile, LogOutput } from '../../../node/runtime/log-output.ts';
+import { systemTimers } from '../../../node/common/system/system-clock.ts';
+import { LogFile, LogOutput } from '../../../node/server/runtime/log-output.ts';
+import { watchDiskStalls } from '../../../node/storage/log/disk-stalls.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LogOutput } from '../../../node/runtime/log-output.ts';
+import { LogOutput } from '../../../node/server/runtime/log-output.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 
 /** An output that takes `space` bytes and then fails with `code`. */

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Log } from '../../../node/core/log-sink.ts';
-import { createLogger, type LogLevel, parseLogLevel } from '../../../node/runtime/logger.ts';
+import { createLogger, type LogLevel, parseLogLevel } from '../../../node/server/runtime/logger.ts';
 
 function collect(level: LogLevel, isPretty = false): { log: Log; lines: string[] } {
   const lines: string[] = [];
@@ -97,7 +97,7 @@ describe('the level', () => {
 });
 
 describe('the default log', () => {
-  const logger = fileURLToPath(new URL('../../../node/runtime/logger.js', import.meta.url));
+  const logger = fileURLToPath(new URL('../../../node/server/runtime/logger.js', import.meta.url));
   const program = `import { createLogger } from ${JSON.stringify(logger)};
     const log = createLogger();
     log.debug('last line');

@@ -2,13 +2,17 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { encodeCbor } from '../../../node/formats/cbor.ts';
-import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import { HEADER_KEY, RecordType, writeSegmentRecord } from '../../../node/log/journal/record.ts';
-import { replaceFileSync } from '../../../node/log/replace-file.ts';
-import { frameHeader } from '../../../node/log/snapshots/snapshot-format.ts';
-import { readRepairRecord } from '../../../node/replica/repair/repair-record.ts';
-import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { encodeCbor } from '../../../node/common/formats/cbor.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { readJournal } from '../../../node/storage/log/journal/journal-reader.ts';
+import {
+  HEADER_KEY,
+  RecordType,
+  writeSegmentRecord,
+} from '../../../node/storage/log/journal/record.ts';
+import { replaceFileSync } from '../../../node/storage/log/replace-file.ts';
+import { frameHeader } from '../../../node/storage/log/snapshots/snapshot-format.ts';
+import { readRepairRecord } from '../../../node/storage/replica/repair/repair-record.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   fingerprint,

@@ -1,14 +1,17 @@
 /** The content and rate of the warnings about a server that is not serving or a slow write. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ServerSpec } from '../../../node/config/peer-config.ts';
+import type { ServerSpec } from '../../../node/common/config/peer-config.ts';
 import { AMNESIAC_ZXID, NO_VOTE, PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MembershipMemory } from '../../../node/core/zab/membership-memory.ts';
 import { MajorityVerifier } from '../../../node/core/zab/quorum-verifier.ts';
-import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
-import { SlowFlushMonitor } from '../../../node/runtime/waiting/slow-flushes.ts';
-import { WaitMonitor } from '../../../node/runtime/waiting/wait-monitor.ts';
-import type { WaitingConfig, WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
+import { createQuotaWarner } from '../../../node/server/proposals/quota-warnings.ts';
+import { SlowFlushMonitor } from '../../../node/server/runtime/waiting/slow-flushes.ts';
+import { WaitMonitor } from '../../../node/server/runtime/waiting/wait-monitor.ts';
+import type {
+  WaitingConfig,
+  WaitingPeer,
+} from '../../../node/server/runtime/waiting/wait-reason.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
-import { formatServerStatus } from '../../../node/server/server-status.ts';
+import { formatServerStatus } from '../../../node/server/main/server-status.ts';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
 
 /** The status of server 1, which is the first of `states`. */

@@ -1,11 +1,11 @@
 /** Clients that a server cannot keep through a leader change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MetricsRegistry } from '../../../node/common/metrics/metrics.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import { limitsFor } from '../../../node/core/limits.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
-import { Admission } from '../../../node/sessions/limits/admission.ts';
+import { Admission } from '../../../node/server/sessions/limits/admission.ts';
 import { NO_THROTTLE } from '../../helpers/clients/no-throttle.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { errorResult, successResult } from '../../../node/core/tree/txn-result.ts';
-import { AuditLog } from '../../../node/sessions/audit-log.ts';
+import { AuditLog } from '../../../node/server/sessions/audit-log.ts';
 
 const SESSION = SessionId.fromBigInt(7n);
 

@@ -1,12 +1,12 @@
 /** Logins while a server has no leader, on virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JaasFile } from '../../../node/config/jaas.ts';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { JaasFile } from '../../../node/common/config/jaas.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { CLIENT_SERVICE, DigestMd5Client } from '../../../node/common/formats/digest-md5.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { CLIENT_SERVICE, DigestMd5Client } from '../../../node/formats/digest-md5.ts';
-import { Xid } from '../../../node/jute/xids.ts';
-import { SaslUserTable } from '../../../node/sessions/sasl-users.ts';
+import { SaslUserTable } from '../../../node/server/sessions/sasl-users.ts';
 import { ClientServiceHarness, type TestClient } from '../../helpers/clients/client-bench.ts';
 import { encodeSaslFrame, LOGIN_MODULE } from '../../helpers/clients/login-client.ts';
 

@@ -1,15 +1,15 @@
 /** The client library's session handling, against a scripted fake server. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test as nodeTest } from 'node:test';
-import { ZooKeeperError } from '../../../node/client/client-error.ts';
-import type { ZooKeeperClientOptions } from '../../../node/client/client-options.ts';
-import type { WatchEvent } from '../../../node/client/watch-registry.ts';
-import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import type { SessionEvent } from '../../../node/client/zookeeper-session.ts';
+import { ZooKeeperError } from '../../../node/client/session/client-error.ts';
+import type { ZooKeeperClientOptions } from '../../../node/client/session/client-options.ts';
+import type { WatchEvent } from '../../../node/client/session/watch-registry.ts';
+import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import type { SessionEvent } from '../../../node/client/session/zookeeper-session.ts';
+import { writeGetChildrenReply, writePathReply } from '../../../node/common/jute/replies.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
-import { writeGetChildrenReply, writePathReply } from '../../../node/jute/replies.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 import { childNames } from '../../helpers/net/jute.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';

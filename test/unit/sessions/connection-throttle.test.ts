@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ConnectionThrottleRules } from '../../../node/config/keys/throttle-rules.ts';
-import { ConnectionThrottle } from '../../../node/sessions/limits/connection-throttle.ts';
+import type { ConnectionThrottleRules } from '../../../node/common/config/keys/throttle-rules.ts';
+import { ConnectionThrottle } from '../../../node/server/sessions/limits/connection-throttle.ts';
 
 const RULES: ConnectionThrottleRules = {
   tokens: 3,

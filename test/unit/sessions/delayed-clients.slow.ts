@@ -1,10 +1,10 @@
 /** Clients whose requests wait: for memory for their replies, or for the disks. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RENEWAL } from '../../../node/client/zookeeper-session.ts';
+import { RENEWAL } from '../../../node/client/session/zookeeper-session.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import {
   ClientServiceHarness,
   OPEN,

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
-import { LearnerService } from '../../../node/proposals/learner-service.ts';
+import { LearnerService } from '../../../node/server/proposals/learner-service.ts';
 import { ClientServiceHarness, TIMEOUT_MS } from '../../helpers/clients/client-bench.ts';
 
 const STEP_MS = TIMEOUT_MS / 60;

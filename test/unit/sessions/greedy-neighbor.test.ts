@@ -1,10 +1,10 @@
 /** Clients beside one that keeps many writes in flight. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RENEWAL } from '../../../node/client/zookeeper-session.ts';
+import { RENEWAL } from '../../../node/client/session/zookeeper-session.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { ClientServiceHarness, OPEN, TIMEOUT_MS } from '../../helpers/clients/client-bench.ts';
 
 const GET = { type: OpCode.getData, path: '/a', watch: false } as const;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { InFlight } from '../../../node/sessions/in-flight.ts';
+import { InFlight } from '../../../node/server/sessions/in-flight.ts';
 
 const A = new SessionId(1, 1);
 const B = new SessionId(1, 2);

@@ -1,14 +1,14 @@
 /** Allocation and lifetime of in-process clients. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
-import { hasCode } from '../../../node/client/client-error.ts';
+import { hasCode } from '../../../node/client/session/client-error.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import { connectInProcess } from '../../../node/net/local/socket-pair.ts';
+import { connectInProcess } from '../../../node/server/net/local/socket-pair.ts';
 import {
   type Identity,
   type InProcessClient,
   InProcessClients,
-} from '../../../node/sessions/in-process-clients.ts';
+} from '../../../node/server/sessions/in-process-clients.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { runIterations } from '../../helpers/system/processes.ts';
 

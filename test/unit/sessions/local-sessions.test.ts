@@ -1,17 +1,17 @@
 /** Local sessions: expiry, upgrade, and how the leader treats their writes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeRequest } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type MultiOp, type Request } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { SessionTracker } from '../../../node/core/tree/sessions/session-tracker.ts';
-import { encodeRequest } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { SessionGate } from '../../../node/proposals/session-gate.ts';
-import { LocalSessions } from '../../../node/sessions/local-sessions.ts';
-import { admitLocalWrite } from '../../../node/sessions/session-upgrade.ts';
-import type { Upstream } from '../../../node/sessions/upstream.ts';
+import { SessionGate } from '../../../node/server/proposals/session-gate.ts';
+import { LocalSessions } from '../../../node/server/sessions/local-sessions.ts';
+import { admitLocalWrite } from '../../../node/server/sessions/session-upgrade.ts';
+import type { Upstream } from '../../../node/server/sessions/upstream.ts';
 import { VirtualClock, type VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
 const TICK_MS = 1000;

@@ -1,10 +1,10 @@
 /** Keyed sessions: who can resume them, at each stage and through key rotations. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decodeConnectResponse } from '../../../node/common/jute/connect.ts';
 import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { sessionPassword } from '../../../node/core/tree/sessions/session-password.ts';
-import { decodeConnectResponse } from '../../../node/jute/connect.ts';
 import {
   ClientServiceHarness,
   type Credentials,

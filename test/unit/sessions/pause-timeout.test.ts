@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { systemClock } from '../../../node/net/system-clock.ts';
-import { ElectionPause } from '../../../node/sessions/election-pause.ts';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
+import { ElectionPause } from '../../../node/server/sessions/election-pause.ts';
 
 test('the service resumes if the awaited sync completes after the timeout', async () => {
   let isResumed = false;

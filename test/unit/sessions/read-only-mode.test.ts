@@ -1,14 +1,14 @@
 /** When a server enters read-only mode, and which requests it then accepts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadConfig } from '../../../node/config/load-config.ts';
+import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { type ConnectRequest, PASSWORD_BYTES } from '../../../node/common/jute/connect.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
-import { type ConnectRequest, PASSWORD_BYTES } from '../../../node/jute/connect.ts';
-import { findRefusalReason } from '../../../node/sessions/handshake.ts';
-import { ReadOnlyMode } from '../../../node/sessions/reads/read-only-mode.ts';
-import { isRefusedReadOnly } from '../../../node/sessions/reads/read-only-service.ts';
+import { findRefusalReason } from '../../../node/server/sessions/handshake.ts';
+import { ReadOnlyMode } from '../../../node/server/sessions/reads/read-only-mode.ts';
+import { isRefusedReadOnly } from '../../../node/server/sessions/reads/read-only-service.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 

@@ -1,15 +1,15 @@
 /** Edge cases of reads: their replies and the watches that they set. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodeReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { ReadRequest } from '../../../node/core/request/requests.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Replica } from '../../../node/replica/replica.ts';
-import { serveRead } from '../../../node/sessions/reads/read-request.ts';
+import { serveRead } from '../../../node/server/sessions/reads/read-request.ts';
+import { Replica } from '../../../node/storage/replica/replica.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 function setUp() {

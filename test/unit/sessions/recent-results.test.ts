@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { errorResult, successResult, type TxnResult } from '../../../node/core/tree/txn-result.ts';
-import { RecentResults } from '../../../node/sessions/recent-results.ts';
+import { RecentResults } from '../../../node/server/sessions/recent-results.ts';
 
 const [OWN, OTHER] = [new SessionId(1, 1), new SessionId(1, 2)];
 const created = (length = 1) => successResult(OpCode.create, '/'.repeat(length), null);

@@ -1,13 +1,13 @@
 /** Probes and renewals on a learner: only its leader's confirmation reaches the client as one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RENEWAL } from '../../../node/client/zookeeper-session.ts';
+import { RENEWAL } from '../../../node/client/session/zookeeper-session.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodePathReply, decodeReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../../../node/core/request/sync-probe.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodePathReply, decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
-import { Xid } from '../../../node/jute/xids.ts';
-import { LearnerService } from '../../../node/proposals/learner-service.ts';
+import { LearnerService } from '../../../node/server/proposals/learner-service.ts';
 import { ClientServiceHarness } from '../../helpers/clients/client-bench.ts';
 
 /** A client that has sent a renewal. A ZooKeeper leader neither confirms syncs nor renews. */

@@ -1,16 +1,16 @@
 /** A server's offer to report interrupted writes, and its answers to the question. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RENEWAL } from '../../../node/client/zookeeper-session.ts';
+import { RENEWAL } from '../../../node/client/session/zookeeper-session.ts';
+import { decodeConnectResponse } from '../../../node/common/jute/connect.ts';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodeReplay, replayRequest } from '../../../node/common/jute/replay.ts';
+import { decodeReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
-import { decodeConnectResponse } from '../../../node/jute/connect.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodeReplay, replayRequest } from '../../../node/jute/replay.ts';
-import { decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { ClientServiceHarness, type TestClient } from '../../helpers/clients/client-bench.ts';
 
 const SET = { type: OpCode.setData, path: '/a', data: null, version: -1 } as const;

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ThrottleRules } from '../../../node/config/keys/throttle-rules.ts';
+import type { ThrottleRules } from '../../../node/common/config/keys/throttle-rules.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { RequestGate } from '../../../node/sessions/limits/request-gate.ts';
+import { RequestGate } from '../../../node/server/sessions/limits/request-gate.ts';
 import { NO_THROTTLE } from '../../helpers/clients/no-throttle.ts';
 
 interface Client {

@@ -4,15 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodeReplyHeader, type ReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
+import { encodeRequestFrame } from '../../../node/common/jute/requests.ts';
+import { JuteWriter } from '../../../node/common/jute/writer.ts';
+import { Xid } from '../../../node/common/jute/xids.ts';
 import { LIMITS } from '../../../node/core/limits.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { MultiReadOp } from '../../../node/core/request/requests.ts';
 import { NO_SESSION, type SessionId } from '../../../node/core/session-id.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodeReplyHeader, type ReplyHeader } from '../../../node/jute/reply-decoder.ts';
-import { encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import { Xid } from '../../../node/jute/xids.ts';
 import { ClientServiceHarness, OPEN, type TestClient } from '../../helpers/clients/client-bench.ts';
 
 /** More names than two event-loop iterations can write. */

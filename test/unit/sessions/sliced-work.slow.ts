@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { FlushScheduler } from '../../../node/net/client/flush-scheduler.ts';
-import { type SlicedJob, SlicedWork } from '../../../node/sessions/sliced-work.ts';
+import { FlushScheduler } from '../../../node/server/net/client/flush-scheduler.ts';
+import { type SlicedJob, SlicedWork } from '../../../node/server/sessions/sliced-work.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { LeaderHarness } from '../../helpers/tree/leader-bench.ts';
 

@@ -1,10 +1,10 @@
 /** Replies to the sync probe, and backpressure while syncs wait for their confirmation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JuteReader } from '../../../node/common/jute/reader.ts';
+import { decodePathReply, decodeReplyHeader } from '../../../node/common/jute/reply-decoder.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../../../node/core/request/sync-probe.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodePathReply, decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
 import { ClientServiceHarness, type TestClient } from '../../helpers/clients/client-bench.ts';
 
 const PROBE = { type: OpCode.sync, path: SYNC_PROBE_PATH } as const;

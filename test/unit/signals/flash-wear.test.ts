@@ -10,7 +10,7 @@ import {
   formatBytes,
   formatDays,
 } from '../../../firmware-host/signals/flash-wear.ts';
-import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
+import { OsDisk, writtenBytes } from '../../../node/storage/log/os-disk.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';

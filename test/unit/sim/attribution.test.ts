@@ -5,8 +5,8 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
-import { Attribution } from '../../../node/lab/checkers/attribution.ts';
-import type { Operation } from '../../../node/lab/clients/history.ts';
+import { Attribution } from '../../../node/tools/lab/checkers/attribution.ts';
+import type { Operation } from '../../../node/tools/lab/clients/history.ts';
 import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 
 const FAILED: Txn = { type: OpCode.error, err: ErrorCode.noNode };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { HistoryBuilder } from '../../helpers/sim/history-builder.ts';
 import { Linearizable, REGISTER, type RegisterOp } from '../../sim/checkers/linearizable.ts';
 import { type Interval, linearize } from '../../sim/checkers/wing-gong.ts';

@@ -7,7 +7,7 @@ import { NO_SESSION } from '../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
-import type { Operation } from '../../../node/lab/clients/history.ts';
+import type { Operation } from '../../../node/tools/lab/clients/history.ts';
 import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 import { Results } from '../../sim/checkers/results.ts';
 

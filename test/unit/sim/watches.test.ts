@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { checkWatches } from '../../../node/lab/checkers/watches.ts';
-import type { TreeChange } from '../../../node/lab/checkers/znode-model.ts';
-import type { SessionRecord } from '../../../node/lab/clients/history.ts';
+import { checkWatches } from '../../../node/tools/lab/checkers/watches.ts';
+import type { TreeChange } from '../../../node/tools/lab/checkers/znode-model.ts';
+import type { SessionRecord } from '../../../node/tools/lab/clients/history.ts';
 import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 
 const CREATED = 1;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { HandshakeQueue } from '../../../node/tls/handshake-queue.ts';
+import { HandshakeQueue } from '../../../node/common/tls/handshake-queue.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { runIterations } from '../../helpers/system/processes.ts';
 

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { describe, it } from 'node:test';
 import tls from 'node:tls';
-import type { AcceptResult } from '../../../node/tls/acceptor.ts';
-import { defaultSuites } from '../../../node/tls/context-options.ts';
-import { dialOptions, dialTls } from '../../../node/tls/dial.ts';
-import { explainValidity, peerChain } from '../../../node/tls/explain.ts';
+import type { AcceptResult } from '../../../node/common/tls/acceptor.ts';
+import { defaultSuites } from '../../../node/common/tls/context-options.ts';
+import { dialOptions, dialTls } from '../../../node/common/tls/dial.ts';
+import { explainValidity, peerChain } from '../../../node/common/tls/explain.ts';
 import {
   createCertificates,
   createTestAuthority,

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { describe, it } from 'node:test';
+import { FormatError } from '../../../node/common/tls/der.ts';
+import { formatName, matchesHost } from '../../../node/common/tls/names.ts';
 import { Prng } from '../../../node/core/prng.ts';
-import { resolvesTo } from '../../../node/net/peer/security/certificate-tls.ts';
-import { FormatError } from '../../../node/tls/der.ts';
-import { formatName, matchesHost } from '../../../node/tls/names.ts';
+import { resolvesTo } from '../../../node/server/net/peer/security/certificate-tls.ts';
 import { createTestAuthority } from '../../helpers/tls/certificates.ts';
 import { type Attribute, der, encodeName, randomName } from '../../helpers/tls/stores.ts';
 

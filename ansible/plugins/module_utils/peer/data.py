@@ -12,7 +12,7 @@ from . import places, system
 ASIDE = 'set-aside'
 # The files hold every znode, whatever its ACL is.
 DIRECTORY_MODE = 0o750
-# The names of node/log/layout.ts. Up to `snapshots`, the order is that of `picket set-aside`, in
+# As in node/storage/log/layout.ts. Up to `snapshots`, the order is that of `picket set-aside`, in
 # which an interrupted move cannot let the server vote with partial data.
 NAMES = ('initialize', 'journal', 'ensemble', 'superseded', 'voters', 'diverged*', 'snapshots',
          'picket.recovery', 'picket.unfinished', 'myid', 'picket.lock', 'picket.flock',

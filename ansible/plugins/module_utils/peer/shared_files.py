@@ -8,7 +8,7 @@ from . import places
 
 KEYS = ('picket.sasl.jaasFile', 'picket.mqtt.passwordFile', 'picket.mqtt.loginFile',
         'picket.mqtt.caFile')
-# As in node/management/board/board-users.ts.
+# As in node/tools/management/board/board-users.ts.
 JAAS_HEADING = '// Written by picket. picket leave deletes this file.\n'
 # `picket config set` numbers the secrets that it stores.
 _BROKER_FILES = ('mqtt-ca.pem', 'mqtt-password.[0-9]', 'mqtt-login.[0-9]')

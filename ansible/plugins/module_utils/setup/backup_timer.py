@@ -9,7 +9,7 @@ from ..wanted_file import WantedFile
 from . import services
 from .changes import HEADER, Changes, settings_file
 
-# Picket recognizes this exact text: see node/management/board/backup-timer.ts.
+# Picket recognizes this exact text: see node/tools/management/board/backup-timer.ts.
 DEFAULT_SETTINGS = f'''# The default of picket init and join. See docs/operate/backup.md.
 PICKET_BACKUP_DIR={places.DEFAULT_BACKUPS}
 PICKET_BACKUP_KEEP=3

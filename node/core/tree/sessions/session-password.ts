@@ -3,7 +3,7 @@
  * derives it from the session id with java.util.Random, so every server in an ensemble must do
  * exactly the same. `SUPER_SECRET` is publicly known, so the password only prevents accidents. With
  * cluster TLS, passwords can be derived from the cluster key instead; see the keyed sessions in
- * node/sessions/passwords.ts.
+ * node/server/sessions/passwords.ts.
  */
 import type { SessionId } from '../../session-id.ts';
 

@@ -7,12 +7,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
+import { lockOwner } from '../../../../node/storage/log/lock/lock-file.ts';
 import {
   addressOf,
   setCable,
   wrapInBoardNamespace,
-} from '../../../../node/lab/boards/virtual/network.ts';
-import { lockOwner } from '../../../../node/log/lock/lock-file.ts';
+} from '../../../../node/tools/lab/boards/virtual/network.ts';
 import { fourLetter, parseSrvr } from '../../../helpers/admin/four-letter.ts';
 import { NO_FAULT_STORE_ENV } from '../../../helpers/boards/no-fault-store.ts';
 import { assertNoPoweroff } from '../../../helpers/boards/no-poweroff.ts';

@@ -4,8 +4,8 @@
  * busy, and the ensemble must work at the end.
  */
 import { parseArgs } from 'node:util';
-import { createRequest } from '../../../../node/client/create-request.ts';
-import { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
+import { createRequest } from '../../../../node/client/session/create-request.ts';
+import { ZooKeeperClient } from '../../../../node/client/session/zookeeper-client.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../../node/core/request/requests.ts';

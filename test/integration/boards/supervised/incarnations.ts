@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import net from 'node:net';
-import { SERVER_SOCKET } from '../../../../node/log/layout.ts';
-import { decodeServerMessage } from '../../../../node/net/local/host-messages.ts';
-import { LocalLink, localAddress } from '../../../../node/net/local/local-link.ts';
+import { decodeServerMessage } from '../../../../node/server/net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../../../../node/server/net/local/local-link.ts';
+import { SERVER_SOCKET } from '../../../../node/storage/log/layout.ts';
 import type { SupervisedBoard, SupervisedBoards } from './boards.ts';
 
 interface IncarnationRecord {

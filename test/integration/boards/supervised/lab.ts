@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import type { Boards } from '../../../../node/lab/boards/boards.ts';
-import { openBoards } from '../../../../node/lab/boards/open-boards.ts';
+import type { Boards } from '../../../../node/tools/lab/boards/boards.ts';
+import { openBoards } from '../../../../node/tools/lab/boards/open-boards.ts';
 import { boardsContract } from '../../../contract/boards-contract.ts';
 import { Program } from '../../../helpers/system/processes.ts';
 import { defineKillTests, type Subject } from '../../lab/killed/killed-runs.ts';

@@ -5,7 +5,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import process from 'node:process';
-import { wrapInNewNetwork } from '../../../../node/lab/boards/virtual/network.ts';
+import { wrapInNewNetwork } from '../../../../node/tools/lab/boards/virtual/network.ts';
 import { supervisorSkipReason as missingPrograms } from '../../../helpers/boards/supervisor-programs.ts';
 import { killOnExit, SOURCE_MAPS } from '../../../helpers/system/processes.ts';
 

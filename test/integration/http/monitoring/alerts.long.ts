@@ -10,7 +10,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { publishCardSpeed } from '../../../../node/lab/boards/speed/card-speed.ts';
+import { publishCardSpeed } from '../../../../node/tools/lab/boards/speed/card-speed.ts';
 import { MountedBoard, mountedBoardsSkipReason } from '../../../helpers/boards/mounted-board.ts';
 import { connectClient } from '../../../helpers/clients/client-tree.ts';
 import { picketOutput } from '../../../helpers/commands/run-picket.ts';

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, it } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
-import { PICKET_MAIN } from '../../../../node/lab/boards/commands.ts';
+import { PICKET_MAIN } from '../../../../node/tools/lab/boards/commands.ts';
 import { WAIT_MS } from '../../../helpers/lab/lab-boards.ts';
 import { Program, run, until } from '../../../helpers/system/processes.ts';
 import { runCommand, tryCommand } from '../../../helpers/system/system-commands.ts';

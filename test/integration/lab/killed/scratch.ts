@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { PICKET_MAIN } from '../../../../node/lab/boards/commands.ts';
+import { PICKET_MAIN } from '../../../../node/tools/lab/boards/commands.ts';
 import { WAIT_MS } from '../../../helpers/lab/lab-boards.ts';
 import { until } from '../../../helpers/system/processes.ts';
 

@@ -1,12 +1,12 @@
 /** Runs a scenario of this folder on virtual boards, with a stricter verdict than the lab's. */
 import { mock } from 'node:test';
-import type { RunRecord } from '../../../../node/lab/record.ts';
-import { describeEvent } from '../../../../node/lab/report/event-text.ts';
-import { formatRunTime } from '../../../../node/lab/report/format.ts';
-import { BoardStates } from '../../../../node/lab/run/board-states.ts';
-import { runScenario } from '../../../../node/lab/run/run-scenario.ts';
-import { parseScenario } from '../../../../node/lab/scenario/read-scenario.ts';
-import { ExitCode } from '../../../../node/runtime/exit-codes.ts';
+import { ExitCode } from '../../../../node/server/runtime/exit-codes.ts';
+import type { RunRecord } from '../../../../node/tools/lab/record.ts';
+import { describeEvent } from '../../../../node/tools/lab/report/event-text.ts';
+import { formatRunTime } from '../../../../node/tools/lab/report/format.ts';
+import { BoardStates } from '../../../../node/tools/lab/run/board-states.ts';
+import { runScenario } from '../../../../node/tools/lab/run/run-scenario.ts';
+import { parseScenario } from '../../../../node/tools/lab/scenario/read-scenario.ts';
 import { readFile } from '../../../helpers/repository/source-files.ts';
 
 type ExitStatus = number | string;

@@ -1,15 +1,15 @@
 /** What the library, and the client below it, do when requests, connections or sessions fail. */
 import assert from 'node:assert/strict';
-import { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
+import { connect } from '../../../../node/client/library/index.ts';
+import { ZooKeeperClient } from '../../../../node/client/session/zookeeper-client.ts';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import { connect } from '../../../../node/library/index.ts';
 import { pathOf } from '../../../helpers/clients/client-link.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';
 import { run } from '../../../helpers/system/processes.ts';
 import { type Cases, eventually, expire, fails, next, whileCutOff } from './library-bench.ts';
 
-const LIBRARY_URL = new URL('../../../../node/library/index.js', import.meta.url);
+const LIBRARY_URL = new URL('../../../../node/client/library/index.js', import.meta.url);
 
 export const CONNECTION_CASES: Cases = {
   async 'repeats reads in their order, before later calls'({ openLinked }) {

@@ -4,8 +4,8 @@
  * results here; sim/applications has those cases.
  */
 import assert from 'node:assert/strict';
+import type { ConnectOptions } from '../../../../node/client/library/index.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import type { ConnectOptions } from '../../../../node/library/index.ts';
 import { type Bench, type Cases, eventually, fails, next } from './library-bench.ts';
 
 const OPTIONS = { sessionTimeoutMs: 60_000, timeoutMs: 30_000 };

@@ -8,7 +8,7 @@ import {
   isError,
   type PicketError,
   type Stream,
-} from '../../../../node/library/index.ts';
+} from '../../../../node/client/library/index.ts';
 import { ClientLink } from '../../../helpers/clients/client-link.ts';
 import { until, withTimeout } from '../../../helpers/system/processes.ts';
 

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { connect } from '../../../../node/client/library/index.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import { connect } from '../../../../node/library/index.ts';
 import { fourLetter } from '../../../helpers/admin/four-letter.ts';
 import type { ApacheOptions } from '../../../helpers/apache/apache.ts';
 import { ClientLink } from '../../../helpers/clients/client-link.ts';

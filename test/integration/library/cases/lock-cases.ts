@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import os from 'node:os';
 import { inspect } from 'node:util';
+import type { Lock } from '../../../../node/client/library/index.ts';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import type { Lock } from '../../../../node/library/index.ts';
 import type { ClientLink } from '../../../helpers/clients/client-link.ts';
 import {
   awaitChildCount,

@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
-import { ErrorCode } from '../../../../node/core/request/error-code.ts';
-import { OpCode } from '../../../../node/core/request/op-code.ts';
 import {
   type Acl,
   bytes,
@@ -12,7 +10,9 @@ import {
   isError,
   json,
   type Stat,
-} from '../../../../node/library/index.ts';
+} from '../../../../node/client/library/index.ts';
+import { ErrorCode } from '../../../../node/core/request/error-code.ts';
+import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { type Cases, eventually, expire, fails, whileCutOff } from './library-bench.ts';
 
 const OPEN: Acl = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];

@@ -6,7 +6,7 @@ import type {
   Client,
   RecipeOptions,
   RegisterOptions,
-} from '../../../../node/library/index.ts';
+} from '../../../../node/client/library/index.ts';
 import { type Cases, eventually, fails } from './library-bench.ts';
 
 type Recipe = (zk: Client, parent: string, options?: RecipeOptions) => Promise<AsyncDisposable>;

@@ -1,7 +1,7 @@
 /** Writes of a typed znode that depend on what they have read. */
 import assert from 'node:assert/strict';
+import { type Acl, type Client, json } from '../../../../node/client/library/index.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import { type Acl, type Client, json } from '../../../../node/library/index.ts';
 import type { ClientLink } from '../../../helpers/clients/client-link.ts';
 import { type Cases, eventually, fails } from './library-bench.ts';
 

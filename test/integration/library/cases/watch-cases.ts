@@ -1,8 +1,13 @@
 /** The library's streams, its cache, and the recipes that are built on them. */
 import assert from 'node:assert/strict';
+import {
+  type Cache,
+  type Client,
+  json,
+  type Service,
+} from '../../../../node/client/library/index.ts';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import { type Cache, type Client, json, type Service } from '../../../../node/library/index.ts';
 import { pathOf } from '../../../helpers/clients/client-link.ts';
 import {
   awaitChildCount,

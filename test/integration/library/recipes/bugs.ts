@@ -60,11 +60,11 @@ async function runWith({ fault, servers, bugs }: Run): Promise<string[]> {
 }
 
 function patcher(bugs: readonly PatchSet[]): Plugin {
-  const texts = patchFiles(path.join(REPO_DIR, 'node/library'), bugs);
+  const texts = patchFiles(path.join(REPO_DIR, 'node/client/library'), bugs);
   return {
     name: 'seeded-bugs',
     setup({ onLoad }) {
-      onLoad({ filter: /\/node\/library\// }, (it) => {
+      onLoad({ filter: /\/node\/client\/library\// }, (it) => {
         const contents = texts.get(it.path);
         return contents === undefined ? undefined : { contents, loader: 'ts' };
       });

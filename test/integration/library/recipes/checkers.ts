@@ -1,6 +1,7 @@
 /** The guarantees of the recipes. Each violation is a line that starts with its checker's name. */
-import type { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
-import { readChildren, readZnode } from '../../../../node/library/reads.ts';
+
+import { readChildren, readZnode } from '../../../../node/client/library/reads.ts';
+import type { ZooKeeperClient } from '../../../../node/client/session/zookeeper-client.ts';
 import { type Hold, LOCKS, PERMITS, type Report, type Update, type Views } from './history.ts';
 
 type Interval = readonly [from: number, to: number];

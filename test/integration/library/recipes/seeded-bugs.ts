@@ -1,4 +1,4 @@
-/** The bugs that the recipes' checkers must find, as patches to the sources below node/library. */
+/** The bugs that the recipes' checkers must find, as patches to node/client/library. */
 import type { PatchSet, TextPatch } from '../../../sim/bugs/patch.ts';
 import type { FaultName } from './faults.ts';
 import { LOCKS } from './history.ts';

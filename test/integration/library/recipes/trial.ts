@@ -1,9 +1,9 @@
 /** Three worker processes that run every recipe on one ensemble, each behind its own link. */
 import { type ChildProcess, fork } from 'node:child_process';
 import path from 'node:path';
-import { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
+import { connect } from '../../../../node/client/library/index.ts';
+import { ZooKeeperClient } from '../../../../node/client/session/zookeeper-client.ts';
 import { errorMessage } from '../../../../node/core/system-error.ts';
-import { connect } from '../../../../node/library/index.ts';
 import { ApacheEnsemble } from '../../../helpers/apache/apache.ts';
 import { ClientLink } from '../../../helpers/clients/client-link.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';

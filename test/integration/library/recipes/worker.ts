@@ -1,6 +1,5 @@
 /** An application that uses every recipe at once, and reports to its parent: `ID SERVERS SEED`. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { Prng } from '../../../../node/core/prng.ts';
 import {
   type Cache,
   connect,
@@ -8,7 +7,8 @@ import {
   json,
   type Lock,
   type Stream,
-} from '../../../../node/library/index.ts';
+} from '../../../../node/client/library/index.ts';
+import { Prng } from '../../../../node/core/prng.ts';
 import {
   type Command,
   type Hold,

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { connectAsync } from 'mqtt';
-import { followTree } from '../../../../node/mqtt/subscriber/mqtt.ts';
+import { followTree } from '../../../../node/server/mqtt/subscriber/mqtt.ts';
 import { BridgedServer, cleanUp, WAIT_MS } from '../../../helpers/mqtt/mqtt-bridge.ts';
 import { until } from '../../../helpers/system/processes.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';

@@ -4,8 +4,8 @@
  * and version, and the workload never creates a path twice.
  */
 import assert from 'node:assert/strict';
-import type { WatchEvent } from '../../../../node/client/watch-registry.ts';
-import { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
+import type { WatchEvent } from '../../../../node/client/session/watch-registry.ts';
+import { ZooKeeperClient } from '../../../../node/client/session/zookeeper-client.ts';
 import type { ClientTree } from '../../../helpers/clients/client-tree.ts';
 import { describeChange } from '../../../helpers/mqtt/mirror.ts';
 

@@ -1,8 +1,8 @@
 /** Random writes of a ZooKeeper client: single ones, multis, and sessions with ephemerals. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { hasCode } from '../../../../node/client/client-error.ts';
-import { createRequest } from '../../../../node/client/create-request.ts';
-import { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
+import { hasCode } from '../../../../node/client/session/client-error.ts';
+import { createRequest } from '../../../../node/client/session/create-request.ts';
+import { ZooKeeperClient } from '../../../../node/client/session/zookeeper-client.ts';
 import type { Prng } from '../../../../node/core/prng.ts';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';

@@ -5,7 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
 import { stringify } from 'yaml';
-import { packageVersion } from '../../../../node/management/package-files.ts';
+import { packageVersion } from '../../../../node/tools/management/package-files.ts';
 import { SMALL_JVM } from '../../../helpers/apache/apache.ts';
 import { ZOOKEEPER } from '../../../helpers/apache/versions.ts';
 import { softwareMissing } from '../../../helpers/interop/software.ts';

@@ -15,7 +15,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import type { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
+import type { ZooKeeperClient } from '../../../../node/client/session/zookeeper-client.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../../node/core/request/requests.ts';
 import { Perms } from '../../../../node/core/tree/acl/acl.ts';
@@ -159,16 +159,17 @@ async function saveFixture(
   const folder = path.join(target, name);
   fs.rmSync(folder, { recursive: true, force: true });
   fs.mkdirSync(folder, { recursive: true });
-  if (fs.existsSync(path.join(clone, 'node/cli/backup'))) {
+  if (fs.existsSync(path.join(clone, 'dist/node/cli/backup-command.js'))) {
     const flags = ['--config', path.join(dir, 'zoo.cfg'), '--allow-same-disk'];
     await run(process.execPath, [main, 'backup', path.join(folder, 'tree.backup'), ...flags]);
   }
   await servers.kill(SID, signal);
   // Clients cannot see container and TTL markers, so read them with the release's tools.
-  const tools = pathToFileURL(path.join(clone, 'dist/node/offline/picket-data.js'));
-  const { readPicketData }: typeof import('../../../../node/offline/picket-data.ts') = await import(
-    tools.href
-  );
+  // Releases before 0.7.0 have no folder `storage`.
+  const storage = fs.existsSync(path.join(clone, 'node/storage')) ? 'node/storage' : 'node';
+  const tools = pathToFileURL(path.join(clone, 'dist', storage, 'offline/picket-data.js'));
+  const { readPicketData }: typeof import('../../../../node/storage/offline/picket-data.ts') =
+    await import(tools.href);
   const content = extractContent(readPicketData({ dataDir, dataLogDir: dataDir }).tree);
   assert.deepEqual(
     { ...content, znodes: asSeenByClients(content.znodes) },

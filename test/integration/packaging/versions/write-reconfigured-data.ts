@@ -10,7 +10,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { tryReadStoredMembership } from '../../../../node/offline/picket-data.ts';
+import { tryReadStoredMembership } from '../../../../node/storage/offline/picket-data.ts';
 import { awaitLeader } from '../../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../../helpers/servers/picket.ts';
 import {

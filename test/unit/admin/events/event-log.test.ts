@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeHistory, encodeHistory } from '../../../../node/admin/events/event-format.ts';
-import { EventLog } from '../../../../node/admin/events/event-log.ts';
-import type { ServerSpec } from '../../../../node/config/peer-config.ts';
+import type { ServerSpec } from '../../../../node/common/config/peer-config.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import type { ElectionRecord, Outcome } from '../../../../node/core/elections/election-record.ts';
 import { countRefusal } from '../../../../node/core/log-sink.ts';
-import { createLogger } from '../../../../node/runtime/logger.ts';
+import { decodeHistory, encodeHistory } from '../../../../node/server/admin/events/event-format.ts';
+import { EventLog } from '../../../../node/server/admin/events/event-log.ts';
+import { createLogger } from '../../../../node/server/runtime/logger.ts';
 import { board, UNKNOWN_BOARD } from '../../../helpers/boards/board-views.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 

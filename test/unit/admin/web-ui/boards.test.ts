@@ -1,20 +1,20 @@
 /** What the overview concludes from the board states and the events. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EventLog } from '../../../../node/admin/events/event-log.ts';
-import type { EventType, PeerEvent } from '../../../../node/admin/events/peer-event.ts';
-import type { Board, BoardsResponse } from '../../../../node/admin/web-ui/api-types.ts';
+import type { ServerSpec } from '../../../../node/common/config/peer-config.ts';
+import { parseServerStats } from '../../../../node/core/boards/server-stats.ts';
+import { EventLog } from '../../../../node/server/admin/events/event-log.ts';
+import type { EventType, PeerEvent } from '../../../../node/server/admin/events/peer-event.ts';
+import type { Board, BoardsResponse } from '../../../../node/server/admin/web-ui/api-types.ts';
 import {
   takeDownVerdict,
   webUiLink,
-} from '../../../../node/admin/web-ui/browser/boards/board-advice.ts';
+} from '../../../../node/server/admin/web-ui/browser/boards/board-advice.ts';
 import {
   boardSpans,
   leaderSpans,
   type Span,
-} from '../../../../node/admin/web-ui/browser/boards/lanes.ts';
-import type { ServerSpec } from '../../../../node/config/peer-config.ts';
-import { parseServerStats } from '../../../../node/core/boards/server-stats.ts';
+} from '../../../../node/server/admin/web-ui/browser/boards/lanes.ts';
 
 const NOW_MS = 100_000;
 

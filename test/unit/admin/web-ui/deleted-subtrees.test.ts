@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DeletedSubtrees } from '../../../../node/admin/web-ui/history/deleted-subtrees.ts';
-import { WEB_UI_LIMITS } from '../../../../node/admin/web-ui/limits.ts';
+import { DeletedSubtrees } from '../../../../node/server/admin/web-ui/history/deleted-subtrees.ts';
+import { WEB_UI_LIMITS } from '../../../../node/server/admin/web-ui/limits.ts';
 
 test('copies of deleted subtrees share one size limit, and expire', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { BROWSER_FILES } from '../../../../node/admin/web-ui/browser-files.js';
-import { API_ROUTES } from '../../../../node/admin/web-ui/calls/routes.ts';
+import { BROWSER_FILES } from '../../../../node/server/admin/web-ui/browser-files.js';
+import { API_ROUTES } from '../../../../node/server/admin/web-ui/calls/routes.ts';
 import { filesIn, readFile } from '../../../helpers/repository/source-files.ts';
 
 test('the web UI is at most 60 KB compressed, and 80 KB with the charts that load later', () => {
@@ -16,7 +16,7 @@ test('the web UI is at most 60 KB compressed, and 80 KB with the charts that loa
 });
 
 test('no web UI file turns a string into HTML', () => {
-  const files = filesIn('node/admin/web-ui/browser', '.ts', '.tsx');
+  const files = filesIn('node/server/admin/web-ui/browser', '.ts', '.tsx');
   const unsafe = files.filter(({ text }) =>
     /(inner|outer|adjacent)HTML|document\.write/i.test(text),
   );

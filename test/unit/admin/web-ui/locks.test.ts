@@ -1,15 +1,15 @@
 /** The limits and ACLs of the lock view. shared-recipes.interop.ts covers the real recipes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AccessChecker } from '../../../../node/admin/web-ui/queries/access-checker.ts';
-import { findCandidates } from '../../../../node/admin/web-ui/queries/lock-finder.ts';
-import { LockQuery } from '../../../../node/admin/web-ui/queries/locks.ts';
-import type { Scan } from '../../../../node/admin/web-ui/queries/scan.ts';
-import { listEphemeralPaths } from '../../../../node/admin/web-ui/queries/sessions.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
+import { AccessChecker } from '../../../../node/server/admin/web-ui/queries/access-checker.ts';
+import { findCandidates } from '../../../../node/server/admin/web-ui/queries/lock-finder.ts';
+import { LockQuery } from '../../../../node/server/admin/web-ui/queries/locks.ts';
+import type { Scan } from '../../../../node/server/admin/web-ui/queries/scan.ts';
+import { listEphemeralPaths } from '../../../../node/server/admin/web-ui/queries/sessions.ts';
 import { ONLY_ANA } from '../../../helpers/admin/web-ui.ts';
 import {
   bytes,

@@ -1,6 +1,9 @@
 /** The charts' data, from the request summaries to the figures that the browser shows. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LoadMeter } from '../../../../node/common/metrics/load-meter.ts';
+import { MetricsRegistry } from '../../../../node/common/metrics/metrics.ts';
+import { parseServerStats } from '../../../../node/core/boards/server-stats.ts';
 import {
   appendSample,
   compare,
@@ -9,12 +12,12 @@ import {
   METRICS,
   type Metric,
   summarize,
-} from '../../../../node/admin/web-ui/browser/charts/metrics.ts';
-import { SampleLog, type ServerSample } from '../../../../node/admin/web-ui/history/sample-log.ts';
-import { WEB_UI_LIMITS } from '../../../../node/admin/web-ui/limits.ts';
-import { parseServerStats } from '../../../../node/core/boards/server-stats.ts';
-import { LoadMeter } from '../../../../node/metrics/load-meter.ts';
-import { MetricsRegistry } from '../../../../node/metrics/metrics.ts';
+} from '../../../../node/server/admin/web-ui/browser/charts/metrics.ts';
+import {
+  SampleLog,
+  type ServerSample,
+} from '../../../../node/server/admin/web-ui/history/sample-log.ts';
+import { WEB_UI_LIMITS } from '../../../../node/server/admin/web-ui/limits.ts';
 
 const { samplesMax, sampleIntervalMs, sampledServersMax } = WEB_UI_LIMITS;
 

@@ -1,6 +1,9 @@
 /** Loading in bulk must give the same tree, and the same errors, as the general path. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { TxnReplay } from '../../../../node/common/jute/txn-replay.ts';
+import { decodeTxn, encodeTxn } from '../../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../../node/common/jute/writer.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import type { WriteRequest } from '../../../../node/core/request/requests.ts';
@@ -11,10 +14,7 @@ import { initialRecord } from '../../../../node/core/tree/special-znodes.ts';
 import type { ZnodeRecord } from '../../../../node/core/tree/table/znode.ts';
 import { TreeImage } from '../../../../node/core/tree/tree-image.ts';
 import type { SingleTxn, Txn } from '../../../../node/core/tree/txn.ts';
-import { TxnReplay } from '../../../../node/jute/txn-replay.ts';
-import { decodeTxn, encodeTxn } from '../../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../../node/jute/writer.ts';
-import { NodePacker, unpackNodes } from '../../../../node/log/snapshots/snapshot-nodes.ts';
+import { NodePacker, unpackNodes } from '../../../../node/storage/log/snapshots/snapshot-nodes.ts';
 import {
   CLOSE,
   cloneTree,

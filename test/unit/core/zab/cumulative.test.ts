@@ -1,8 +1,8 @@
 /** Picket peers use cumulative ACKs and COMMITs; ZooKeeper peers get one per transaction. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { decodeTrailer, encodeTrailer } from '../../../../node/common/jute/trailer.ts';
 import type { Trailer } from '../../../../node/core/zab/messages.ts';
-import { decodeTrailer, encodeTrailer } from '../../../../node/jute/trailer.ts';
 import {
   LearnerDriver,
   leaderInfo,

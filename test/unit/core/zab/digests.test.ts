@@ -1,20 +1,20 @@
 /** Digest messages: their encoding, who receives them, and a peer whose tree may be corrupt. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Prng } from '../../../../node/core/prng.ts';
-import { PeerState } from '../../../../node/core/zab/election/vote.ts';
-import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
-import { makeZxid } from '../../../../node/core/zxid.ts';
-import { JuteError } from '../../../../node/jute/errors.ts';
+import { JuteError } from '../../../../node/common/jute/errors.ts';
 import {
   decodeDigestBody,
   decodeFromLeader,
   decodeFromLearner,
   encodeDigestBody,
   encodeMessage,
-} from '../../../../node/jute/quorum-packet.ts';
-import { decodeTrailer, encodeTrailer } from '../../../../node/jute/trailer.ts';
-import { JuteWriter } from '../../../../node/jute/writer.ts';
+} from '../../../../node/common/jute/quorum-packet.ts';
+import { decodeTrailer, encodeTrailer } from '../../../../node/common/jute/trailer.ts';
+import { JuteWriter } from '../../../../node/common/jute/writer.ts';
+import { Prng } from '../../../../node/core/prng.ts';
+import { PeerState } from '../../../../node/core/zab/election/vote.ts';
+import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
+import { makeZxid } from '../../../../node/core/zxid.ts';
 import {
   LearnerDriver,
   leaderInfo,

@@ -1,7 +1,6 @@
 /** What the records of scripted ensembles tell about their elections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeHistory, encodeHistory } from '../../../../node/admin/events/event-format.ts';
 import {
   ELECTIONS_MAX,
   type ElectionRecord,
@@ -13,6 +12,7 @@ import {
 } from '../../../../node/core/elections/election-story.ts';
 import { serverName, summarizeRecord } from '../../../../node/core/elections/election-text.ts';
 import { Prng } from '../../../../node/core/prng.ts';
+import { decodeHistory, encodeHistory } from '../../../../node/server/admin/events/event-format.ts';
 import { ZabLab } from '../../../helpers/zab/zab-lab.ts';
 
 function startCluster(participants: number, seed = 1, observers = 0) {

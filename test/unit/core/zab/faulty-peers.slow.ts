@@ -9,7 +9,7 @@ import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import type { Input } from '../../../../node/core/zab/inputs.ts';
 import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
 import { epochOf, makeZxid, type Zxid } from '../../../../node/core/zxid.ts';
-import { EMPTY_STATE, Fold } from '../../../../node/log/journal/fold.ts';
+import { EMPTY_STATE, Fold } from '../../../../node/storage/log/journal/fold.ts';
 import {
   leaderInfo,
   learnerInfo,

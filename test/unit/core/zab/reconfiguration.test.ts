@@ -4,6 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { encodeTxn } from '../../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../../node/common/jute/writer.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CONFIG_PATH } from '../../../../node/core/tree/special-znodes.ts';
 import { type Notification, PeerState } from '../../../../node/core/zab/election/vote.ts';
@@ -11,8 +13,6 @@ import type { HistoryEntry } from '../../../../node/core/zab/history.ts';
 import { membersIn } from '../../../../node/core/zab/journal-record.ts';
 import { parseConfiguration } from '../../../../node/core/zab/membership/parse-membership.ts';
 import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
-import { encodeTxn } from '../../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../../node/jute/writer.ts';
 import { bytes, header } from '../../../helpers/tree/tree-driver.ts';
 import {
   type DriverOptions,

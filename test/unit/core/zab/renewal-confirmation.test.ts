@@ -1,12 +1,12 @@
 /** Which answers to pings confirm a renewal, and when a successor may begin. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { encodeTxn } from '../../../../node/common/jute/txns.ts';
+import { JuteWriter } from '../../../../node/common/jute/writer.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CONFIG_PATH } from '../../../../node/core/tree/special-znodes.ts';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import { parseConfiguration } from '../../../../node/core/zab/membership/parse-membership.ts';
-import { encodeTxn } from '../../../../node/jute/txns.ts';
-import { JuteWriter } from '../../../../node/jute/writer.ts';
 import { bytes, header } from '../../../helpers/tree/tree-driver.ts';
 import { LearnerDriver, leaderMessage, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';

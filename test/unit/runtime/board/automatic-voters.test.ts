@@ -10,8 +10,8 @@ import {
   parseMembership,
 } from '../../../../node/core/zab/membership/parse-membership.ts';
 import { voterListOf } from '../../../../node/core/zab/voter-list.ts';
-import { AutomaticVoters } from '../../../../node/runtime/board/automatic-voters.ts';
-import type { ConnectedServer } from '../../../../node/runtime/board/member-timers.ts';
+import { AutomaticVoters } from '../../../../node/server/runtime/board/automatic-voters.ts';
+import type { ConnectedServer } from '../../../../node/server/runtime/board/member-timers.ts';
 import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
 
 const VOTING = { max: 3, isEligible: true, hasVote: true, domains: [] };

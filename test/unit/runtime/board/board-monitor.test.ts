@@ -5,8 +5,8 @@ import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
 import type { Finding } from '../../../../firmware-host/signals/signal.ts';
-import { BoardMonitor } from '../../../../node/runtime/board/board-monitor.ts';
-import { REJOIN_TIMEOUTS } from '../../../../node/runtime/board/rejoin-backoff.ts';
+import { BoardMonitor } from '../../../../node/server/runtime/board/board-monitor.ts';
+import { REJOIN_TIMEOUTS } from '../../../../node/server/runtime/board/rejoin-backoff.ts';
 import {
   createFinding,
   FakeBoardSource,

@@ -1,0 +1,301 @@
+/** Creates znodes and their ancestors, and finds the outcome of a create whose reply was lost. */
+
+import type { CreatedNode } from '../../common/jute/reply-decoder.ts';
+import { CreateMode, isEphemeralMode, isSequentialMode } from '../../core/request/requests.ts';
+import { type AclList, Perms } from '../../core/tree/acl/acl.ts';
+import { childPath, nameOf, parentOf } from '../../core/tree/path.ts';
+import { formatHostPort } from '../session/connect-string.ts';
+import { delay } from '../session/environment.ts';
+import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
+import type { Created } from './api.ts';
+import { badArguments } from './arguments.ts';
+import { Connection } from './connection.ts';
+import { type Deadline, NO_DEADLINE } from './deadline.ts';
+import { isError, PicketError, withOutcome } from './errors.ts';
+import { type ParentPolicy, plainParents } from './parents.ts';
+import { nullIfMissing, readChildren } from './reads.ts';
+import { toStat } from './records.ts';
+import type { Session } from './session.ts';
+
+const CLEANUP_RETRY_MS = 500;
+
+export interface NewZnode {
+  readonly path: string;
+  readonly data: Uint8Array;
+  readonly flags: number;
+  /** Undefined inherits the ACL of the nearest ancestor. */
+  readonly acl: AclList | undefined;
+  readonly ttlMs?: number | undefined;
+  /** If set, missing ancestors are created. */
+  readonly parents?: ParentPolicy | undefined;
+  /** Adds a UUID to a sequential name, as Curator does, to find the znode after a lost reply. */
+  readonly isProtected?: boolean;
+  /** A lock's contender must be deletable, and its creator can list it after a lost reply. */
+  readonly isContender?: boolean;
+  /** If set, fails with SessionExpired instead of using a later session. */
+  readonly session?: Session | undefined;
+  /** Replaces the plain create request. */
+  readonly send?: ((client: ZooKeeperClient, acl: AclList) => Promise<CreatedNode>) | undefined;
+}
+
+export interface CreatedInSession extends Created {
+  readonly session: Session;
+}
+
+export async function createZnode(
+  connection: Connection,
+  znode: NewZnode,
+  deadline: Deadline,
+): Promise<CreatedInSession> {
+  const { parents } = znode;
+  const isProtected = znode.isProtected === true && isSequentialMode(znode.flags);
+  const parent = parentOf(znode.path);
+  const path = isProtected
+    ? childPath(parent, `_c_${connection.env.uuid()}-${nameOf(znode.path)}`)
+    : znode.path;
+  checkInsideChroot(connection, path, znode.flags);
+  const acl = znode.acl ?? (await inheritedAcl(connection, parent, deadline));
+  for (;;) {
+    if (znode.isContender) {
+      // Deleting needs permission on the parent. The parent's ACL equals `acl` if `acl` was
+      // inherited, or if the parent is missing and will be created with it.
+      const existing = znode.acl && (await readAcl(connection, parent, deadline));
+      checkGrantsDelete(parent, existing ?? acl);
+    }
+    try {
+      return await createOnce(connection, { ...znode, path, acl, isProtected }, deadline);
+    } catch (error) {
+      if (parents === undefined || !isError(error, 'NoNode')) throw blameAncestor(error, parent);
+    }
+    await ensurePath(connection, parent, parents, acl, deadline);
+  }
+}
+
+/** Deletes a uniquely named ephemeral znode, retrying until it or its session is gone. */
+export async function deleteOwn(
+  connection: Connection,
+  { path, session }: Pick<CreatedInSession, 'path' | 'session'>,
+): Promise<void> {
+  try {
+    await retryCleanup(connection, () =>
+      connection.read(path, NO_DEADLINE, (it) => it.delete(path), session),
+    );
+  } catch (error) {
+    if (session.endReason === undefined && !isError(error, 'NoNode')) throw error;
+  }
+}
+
+/** Retries a cleanup step while the server is overloaded or read-only. */
+export async function retryCleanup<T>({ env }: Connection, step: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await step();
+    } catch (error) {
+      if (!isError(error, 'NotReadOnly', 'ThrottledOp')) throw error;
+    }
+    await delay(env, CLEANUP_RETRY_MS);
+  }
+}
+
+/** Rejects a sequential create of "/": the server would append the counter to the chroot's name. */
+export function checkInsideChroot({ chroot }: Connection, path: string, flags: number): void {
+  if (path === '/' && chroot !== '' && isSequentialMode(flags)) {
+    throw badArguments('a sequential znode directly below a chroot needs a name', path);
+  }
+}
+
+/**
+ * The ACL of the znode, or of its nearest ancestor that exists. `fallback` replaces the entries
+ * that the client may not see.
+ */
+export async function inheritedAcl(
+  connection: Connection,
+  path: string,
+  deadline: Deadline,
+  fallback?: AclList,
+): Promise<AclList> {
+  const acl = await readAcl(connection, path, deadline).catch((error) => {
+    if (fallback !== undefined && isError(error, 'NoAuth')) return fallback;
+    throw error;
+  });
+  if (acl === null) {
+    if (path === '/') await createChroot(connection, fallback, deadline);
+    return await inheritedAcl(connection, parentOf(path), deadline, fallback);
+  }
+  // Without the admin permission, servers replace password hashes with "x".
+  const [login, ...others] = connection.logins;
+  const user = login !== undefined && others.length === 0 && 'user' in login ? login.user : null;
+  return acl.flatMap(({ id, perms }) => {
+    if (id.scheme !== 'digest' || !id.id.endsWith(':x')) return { id, perms };
+    if (id.id === `${user}:x`) return { id: { scheme: 'auth', id: '' }, perms };
+    if (fallback !== undefined) return fallback;
+    const detail = 'inheriting this ACL needs its admin permission; grant that, or give an ACL';
+    throw new PicketError('NoAuth', { path, detail });
+  });
+}
+
+async function readAcl(
+  connection: Connection,
+  path: string,
+  deadline: Deadline,
+): Promise<AclList | null> {
+  try {
+    const read = (client: ZooKeeperClient) => client.getAcl(path).catch(nullIfMissing);
+    return (await connection.read(path, deadline, read))?.acl ?? null;
+  } catch (error) {
+    throw blameAncestor(error, path);
+  }
+}
+
+/** Explains a NoAuth. The ancestor is often one that another program has created as a side effect. */
+function blameAncestor(error: unknown, ancestor: string): unknown {
+  if (!isError(error, 'NoAuth')) return error;
+  const detail =
+    `the ACL of ${JSON.stringify(ancestor)} keeps this client from creating znodes below it; ` +
+    'have its owner share it with setAcl, use another path, or check the login';
+  return new PicketError('NoAuth', { ...error, detail });
+}
+
+function checkGrantsDelete(path: string, acl: AclList): void {
+  if (acl.some(({ perms }) => (perms & Perms.delete) !== 0)) return;
+  const detail = 'the ACL grants delete to nobody, so a lock could not be released; add "d" to it';
+  throw new PicketError('NoAuth', { path, detail });
+}
+
+async function createOnce(
+  connection: Connection,
+  znode: NewZnode & { readonly acl: AclList },
+  deadline: Deadline,
+): Promise<CreatedInSession> {
+  const { path, data, flags, acl, ttlMs = 0, isProtected, isContender } = znode;
+  const isEphemeral = isEphemeralMode(flags);
+  const isFindable = isProtected || flags === CreateMode.ephemeral;
+  let sendingSession: Session | undefined;
+  let isInDoubt = false;
+  const send = async (client: ZooKeeperClient, session: Session): Promise<CreatedInSession> => {
+    sendingSession = session;
+    const sentAtMs = client.env.nowMs();
+    const created = await (znode.send?.(client, acl) ??
+      client.create2(path, data, { flags, acl, ttlMs }));
+    session.lease.confirmWrite(sentAtMs);
+    return { path: created.path, stat: toStat(created.stat), session };
+  };
+  try {
+    for (;;) {
+      try {
+        const session = sendingSession ?? znode.session;
+        return await connection.write(path, deadline, send, session, {
+          isRecoverable: isContender,
+          isAlwaysResent: isFindable,
+          aclChanges: [{ path, acl }],
+        });
+      } catch (error) {
+        if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)
+          throw error;
+        isInDoubt = true;
+        if (!isFindable || error.code !== 'ConnectionLoss') throw error;
+      }
+      const found = await findOwn(connection, znode, sendingSession, deadline);
+      if (found !== null) return found;
+      isInDoubt = false;
+    }
+  } catch (error) {
+    if (!isInDoubt) throw error;
+    // Delete the znode in the background. The caller never learns its name, and an abandoned lock
+    // contender would block all others.
+    const session = sendingSession;
+    if (isProtected && isEphemeral && session !== undefined) {
+      retryCleanup(connection, () => findOwn(connection, znode, session, NO_DEADLINE))
+        .then((found) => (found === null ? undefined : deleteOwn(connection, found)))
+        .catch((failure) => isError(failure, 'SessionExpired') || connection.report(failure));
+    }
+    throw withOutcome(error, 'unknown');
+  }
+}
+
+/** Looks for the result of an unanswered create. */
+function findOwn(
+  connection: Connection,
+  { path, isProtected }: NewZnode,
+  session: Session,
+  deadline: Deadline,
+): Promise<CreatedInSession | null> {
+  const find = async (client: ZooKeeperClient): Promise<CreatedInSession | null> => {
+    await session.lease.fence();
+    if (!isProtected) {
+      const stat = await client.exists(path);
+      const isOwn = stat !== null && stat.ephemeralOwner.toString() === session.id;
+      return isOwn ? { path, stat: toStat(stat), session } : null;
+    }
+    const parent = parentOf(path);
+    const names = await readChildren(client, parent);
+    const name = names.find((it) => it.startsWith(nameOf(path)));
+    const stat = name === undefined ? null : await client.exists(childPath(parent, name));
+    if (name === undefined || stat === null) return null;
+    return { path: childPath(parent, name), stat: toStat(stat), session };
+  };
+  return connection.read(path, deadline, find, session);
+}
+
+async function ensurePath(
+  connection: Connection,
+  path: string,
+  parents: ParentPolicy,
+  znodeAcl: AclList,
+  deadline: Deadline,
+): Promise<void> {
+  const { flags, acl: chosen, onCreated } = parents(path, znodeAcl, connection.aclOrDefault());
+  if (path === '/') return await createChroot(connection, chosen, deadline, znodeAcl);
+  const acl = chosen ?? (await inheritedAcl(connection, parentOf(path), deadline, znodeAcl));
+  const send = (client: ZooKeeperClient) => client.create(path, '', { flags, acl });
+  for (;;) {
+    try {
+      await connection.read(path, deadline, send, undefined, { aclChanges: [{ path, acl }] });
+      return onCreated?.(acl);
+    } catch (error) {
+      if (isError(error, 'NodeExists')) return;
+      if (!isError(error, 'NoNode')) throw blameAncestor(error, parentOf(path));
+    }
+    await ensurePath(connection, parentOf(path), parents, znodeAcl, deadline);
+  }
+}
+
+/** Uses a second connection without a chroot, because the first cannot reach above its root. */
+async function createChroot(
+  connection: Connection,
+  acl: AclList | undefined,
+  deadline: Deadline,
+  fallback?: AclList,
+): Promise<void> {
+  const { serverList, chroot, options, logins, listeners, dial, env } = connection;
+  if (chroot === '') return;
+  const hosts = serverList.ordered().map(formatHostPort).join();
+  const timeoutMs = Math.max(1, deadline.atMs - env.nowMs());
+  const closed = new AbortController();
+  const abortIfClosed = (): void => {
+    if (connection.state === 'closed') closed.abort();
+  };
+  listeners.add(abortIfClosed);
+  abortIfClosed();
+  const signal = AbortSignal.any([closed.signal, deadline.signal ?? []].flat());
+  const outerDeadline = { ...deadline, signal };
+  let outer: Connection | undefined;
+  try {
+    outer = await Connection.open(
+      hosts,
+      { ...options, login: logins, signal, timeoutMs },
+      dial,
+      env,
+    );
+    const chrootAcl = acl ?? (await inheritedAcl(outer, chroot, outerDeadline, fallback));
+    await ensurePath(outer, chroot, plainParents, chrootAcl, outerDeadline);
+  } catch (error) {
+    // If the client is closed, the `sync` below reports that.
+    if (!closed.signal.aborted) throw error;
+  } finally {
+    listeners.delete(abortIfClosed);
+    await outer?.close();
+  }
+  // With the call's own deadline, a closing client would let the request through.
+  await connection.read('/', closed.signal.aborted ? NO_DEADLINE : deadline, (it) => it.sync('/'));
+}

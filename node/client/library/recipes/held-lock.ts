@@ -1,0 +1,242 @@
+/**
+ * A granted lock. Its `signal` is aborted on the loss of the session, the znode or the lease (the
+ * time for which the session is certain to stay alive; see lease.ts).
+ */
+import { SESSION_TIMING } from '../../../core/session-timing.ts';
+import type { Lock } from '../api.ts';
+import type { Connection } from '../connection.ts';
+import { type CreatedInSession, deleteOwn } from '../create.ts';
+import { awaitBriefly, type Deadline, NO_DEADLINE, onAbort } from '../deadline.ts';
+import { isError, type LossReason, PicketError, withOutcome } from '../errors.ts';
+import type { Holder } from '../holders.ts';
+import { nullIfMissing } from '../reads.ts';
+import type { Session } from '../session.ts';
+
+const LOSS_DETAILS: Readonly<Record<LossReason, string>> = {
+  'in-doubt': 'the ensemble did not confirm the session in time',
+  expired: 'the session has expired',
+  deleted: "the holder's znode was deleted",
+  closed: 'the client is closed',
+  released: 'the lock was released',
+};
+
+/** A session's locks without a callback that are in doubt and not released, with their roots. */
+const lingering = new WeakMap<Session, Map<HeldLock, string>>();
+
+export class HeldLock implements Lock {
+  readonly path: string;
+  readonly token: number;
+  declare readonly signal: AbortSignal;
+  /** Set once the lock is lost or released. */
+  private loss: PicketError | undefined;
+  readonly #connection: Connection;
+  readonly #znode: CreatedInSession;
+  readonly #holder: Holder;
+  private readonly controller = new AbortController();
+  private readonly cleanups: (() => void)[] = [];
+  private releasing: Promise<void> | undefined;
+  /** Whether the holder can know of a loss. */
+  private isObserved = false;
+  /** When a lock without a callback came into doubt. */
+  private inDoubtAtMs: number | undefined;
+
+  /** A client that contends for `root` again has given up its lost locks there. */
+  static releaseLingering({ session, holders }: Connection, root: string): void {
+    session.lease.expireIfDue();
+    for (const holder of holders) if (holder.isLost && holder.root === root) holders.delete(holder);
+    for (const [lock, itsRoot] of lingering.get(session) ?? []) {
+      if (itsRoot === root) lock.releaseAfterGrace(lock.inDoubtAtMs);
+    }
+  }
+
+  /** Takes over a contender's znode and watches it. The lock is held only after `grant`. */
+  constructor(connection: Connection, znode: CreatedInSession) {
+    this.#connection = connection;
+    this.#znode = znode;
+    this.#holder = { session: znode.session };
+    this.path = znode.path;
+    // The fencing token is the czxid. Unlike the sequence number, it keeps growing when the parent
+    // is deleted and recreated.
+    this.token = znode.stat.czxid;
+    // An own property, so that a copy like `{ ...lock }` has it.
+    Object.defineProperty(this, 'signal', {
+      enumerable: true,
+      get: () => {
+        this.#holder.hasSignal = true;
+        this.observe();
+        return this.controller.signal;
+      },
+    });
+    this.cleanups.push(
+      znode.session.listen(this.path, (event) => {
+        if (event === 'changed') this.watchOwnZnode();
+        else this.lose(event);
+      }),
+    );
+    this.watchOwnZnode();
+  }
+
+  get session(): Session {
+    return this.#znode.session;
+  }
+
+  /** The chroot that `path` is relative to. */
+  get chroot(): string {
+    return this.#connection.chroot;
+  }
+
+  get isHeld(): boolean {
+    this.#znode.session.lease.expireIfDue();
+    this.observe();
+    return this.loss === undefined;
+  }
+
+  get remainingMs(): number {
+    return this.isHeld ? this.#znode.session.lease.remainingMs : 0;
+  }
+
+  /** Call when it is this contender's turn. Resolves to false if its znode is already lost. */
+  async grant(deadline: Deadline): Promise<boolean> {
+    const { session } = this.#znode;
+    const { lease } = session;
+    while (!lease.isFresh) {
+      await this.#connection.read(this.path, deadline, () => lease.probe(), session);
+    }
+    if (this.loss !== undefined) return false;
+    const { signal } = deadline;
+    if (signal?.aborted) throw new PicketError('Aborted', { cause: signal.reason });
+    this.cleanups.push(
+      lease.hold(() => this.lose('in-doubt')),
+      onAbort(signal, () => this.controller.abort(signal?.reason)),
+    );
+    return true;
+  }
+
+  /** Holds the lock until `work` settles. */
+  async run<T>(work: (lock: Lock) => T | Promise<T>): Promise<T> {
+    const { callbacks, holders } = this.#connection;
+    holders.add(this.#holder);
+    const running = (async () => await work(this))();
+    callbacks.add(running);
+    let result: T;
+    try {
+      result = await running.finally(() => callbacks.delete(running));
+    } catch (error) {
+      const loss = this.lossError(error);
+      await this.release().catch((failure) => this.#connection.report(failure));
+      throw loss ?? error;
+    }
+    const loss = this.lossError(undefined);
+    await this.release().catch((failure) => {
+      const warning = 'the work was done, but the lock is not released until the session ends';
+      throw loss ?? withOutcome(failure, 'unknown', warning);
+    });
+    if (loss !== undefined) throw loss;
+    return result;
+  }
+
+  /**
+   * For a holder without a callback, which may never release a lost lock. If the session survives,
+   * the znode would then block every contender. But a holder that cannot know of the loss is still
+   * working, so its znode stays. A leader is assumed to know.
+   */
+  releaseWhenInDoubt(root: string, isLeader: boolean): this {
+    this.isObserved = isLeader;
+    this.#holder.root = root;
+    this.#connection.holders.add(this.#holder);
+    const onLoss = (): void => {
+      if (this.loss?.reason !== 'in-doubt') return;
+      const { session } = this;
+      this.inDoubtAtMs = this.#connection.env.nowMs();
+      if (this.isObserved) this.releaseAfterGrace();
+      else lingering.set(session, (lingering.get(session) ?? new Map()).set(this, root));
+    };
+    if (this.loss === undefined) this.cleanups.push(onLoss);
+    else onLoss();
+    return this;
+  }
+
+  release(): Promise<void> {
+    this.#connection.holders.delete(this.#holder);
+    return this.deleteZnode();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  /** Leaves out `signal`, because logging a lock does not tell its holder of a loss. */
+  toJSON(): Pick<Lock, 'path' | 'token'> {
+    return { path: this.path, token: this.token };
+  }
+
+  private deleteZnode(): Promise<void> {
+    if (this.releasing === undefined) {
+      const { session } = this.#znode;
+      session.lease.expireIfDue();
+      // Do not wait for the delete if the lock is lost: the ensemble is probably unreachable, and
+      // the caller needs to learn of the loss promptly.
+      const waitMs =
+        this.loss === undefined
+          ? session.client.sessionTimeoutMs * SESSION_TIMING.library.lease
+          : 0;
+      this.lose('released');
+      lingering.get(session)?.delete(this);
+      this.releasing = awaitBriefly(
+        this.#connection.env,
+        deleteOwn(this.#connection, this.#znode),
+        waitMs,
+      );
+    }
+    return this.releasing;
+  }
+
+  private observe(): void {
+    const holder = this.#holder;
+    if (holder.isLost && holder.root !== undefined) this.#connection.holders.delete(holder);
+    if (this.isObserved) return;
+    this.isObserved = true;
+    if (this.inDoubtAtMs !== undefined) this.releaseAfterGrace();
+  }
+
+  private releaseAfterGrace(startMs = this.#connection.env.nowMs()): void {
+    const graceMs = this.session.client.sessionTimeoutMs * SESSION_TIMING.library.holderGrace;
+    const waitMs = startMs + graceMs - this.#connection.env.nowMs();
+    const release = () => void this.deleteZnode().catch((error) => this.#connection.report(error));
+    // A timer can fire up to a millisecond early.
+    if (waitMs > 0) this.#connection.env.after(Math.ceil(waitMs) + 1, release, 'background');
+    else release();
+  }
+
+  private lossError(cause: unknown): PicketError | undefined {
+    if (this.isHeld || this.loss === undefined || this.loss.reason === 'released') return undefined;
+    const warning = 'the work may have been done in part';
+    return new PicketError('LockLost', { ...this.loss, outcome: 'unknown', warning, cause });
+  }
+
+  private lose(reason: LossReason): void {
+    if (this.loss !== undefined) return;
+    const cause = reason === 'closed' ? this.#connection.failure?.detail : undefined;
+    const detail = LOSS_DETAILS[reason] + (cause === undefined ? '' : `: ${cause}`);
+    this.loss = new PicketError('LockLost', { path: this.path, reason, detail });
+    this.#holder.isLost = true;
+    for (const cleanup of this.cleanups.splice(0)) cleanup();
+    this.controller.abort(this.loss);
+  }
+
+  private watchOwnZnode(): void {
+    const { path, session } = this.#znode;
+    this.#connection
+      .read(
+        path,
+        NO_DEADLINE,
+        (it) => it.getData(path, session.watcher).catch(nullIfMissing),
+        session,
+      )
+      .then((reply) => reply === null && this.lose('deleted'))
+      .catch((error) => {
+        if (session.endReason !== undefined) this.lose(session.endReason);
+        else if (isError(error)) this.#connection.report(error);
+      });
+  }
+}

@@ -1,0 +1,246 @@
+/**
+ * Locks, elections and semaphores in Curator's layouts. Each contender creates an ephemeral
+ * sequential znode, and watches only the one that it has to wait for.
+ */
+
+import os from 'node:os';
+import { CreateMode } from '../../../core/request/requests.ts';
+import { childPath, nameOf } from '../../../core/tree/path.ts';
+import type { ZooKeeperClient } from '../../session/zookeeper-client.ts';
+import type { Contender, ContenderOptions, SemaphoreOptions, Stream, WatchEvent } from '../api.ts';
+import { BOOLEAN, RECIPE_RULES, type Rules, STRING } from '../arguments.ts';
+import type { Connection } from '../connection.ts';
+import { type CreatedInSession, createZnode } from '../create.ts';
+import { type Deadline, NO_DEADLINE, until } from '../deadline.ts';
+import { isError, PicketError } from '../errors.ts';
+import { recipeParents } from '../parents.ts';
+import { nullIfMissing, readChildren, readZnode } from '../reads.ts';
+import { toBytes } from '../records.ts';
+import type { Session } from '../session.ts';
+import type { Watches } from '../watches.ts';
+import { HeldLock } from './held-lock.ts';
+
+/** The part of a contender's name before its sequence number. */
+export const MARKERS = {
+  exclusive: 'lock-',
+  shared: '__READ__',
+  write: '__WRIT__',
+  leader: 'latch-',
+} as const;
+
+export const CONTENDER_RULES: Rules = { ...RECIPE_RULES, ifAvailable: BOOLEAN, id: STRING };
+
+/** Matches Curator's and kazoo's names, so that a lock held through either one is respected. */
+const CONTENDER = /(?:lock-|latch-|__(?:READ|WRIT|lock|rlock)__)\d{10}$/;
+const READER = /__(?:READ|rlock)__\d{10}$/;
+const LEASE = /\d{10}$/;
+const SEQUENCE_DIGITS = 10;
+
+interface Place {
+  /** The path that the application gave. */
+  readonly root: string;
+  /** The contender's path, without its UUID and sequence number. */
+  readonly prefix: string;
+}
+
+/** Resolves to true when it is the contender's turn, or to false if its znode is gone. */
+type AwaitTurn = (own: CreatedInSession) => Promise<boolean>;
+
+export async function acquireLock(
+  connection: Connection,
+  path: string,
+  marker: string,
+  options: ContenderOptions,
+  deadline = waitDeadline(connection, options),
+  root = path,
+): Promise<HeldLock> {
+  const place = { root, prefix: childPath(path, marker) };
+  return await contend(connection, place, options, deadline, async (own) => {
+    const { session } = own;
+    const ownName = nameOf(own.path);
+    for (;;) {
+      const names = await connection.read(path, deadline, (it) => readQueue(it, path), session);
+      const position = names.indexOf(ownName);
+      if (position === -1) return false;
+      const blocker = names
+        .slice(0, position)
+        .findLast((name) => !(READER.test(name) && READER.test(ownName)));
+      if (blocker === undefined) return true;
+      if (options.ifAvailable) throw new PicketError('NotAvailable', { path });
+      await awaitChange(connection, own, childPath(path, blocker), deadline);
+    }
+  });
+}
+
+/**
+ * The layout of Curator's InterProcessSemaphoreV2. Each contender creates a znode below `leases`,
+ * and the first `permits` of these hold the permits. Curator ignores the order and compares the
+ * total, including waiters, with `permits`, so further waiters could block a Curator client while a
+ * permit is free. A mutex therefore admits only one waiter at a time.
+ */
+export async function acquirePermit(
+  watches: Watches,
+  path: string,
+  options: SemaphoreOptions,
+): Promise<HeldLock> {
+  const { connection } = watches;
+  const deadline = waitDeadline(connection, options);
+  const leases = childPath(path, 'leases');
+  const awaitTurn: AwaitTurn = async (own) => {
+    const list = (client: ZooKeeperClient) => readQueue(client, leases, LEASE);
+    let changes: Stream<WatchEvent> | undefined;
+    try {
+      for (;;) {
+        const names = await connection.read(leases, deadline, list, own.session);
+        const position = names.indexOf(nameOf(own.path));
+        if (position < options.permits) return position !== -1;
+        if (options.ifAvailable) throw new PicketError('NotAvailable', { path });
+        changes ??= watches.events(leases, false, undefined);
+        await until(deadline, changes.next(), path);
+      }
+    } finally {
+      await changes?.close();
+    }
+  };
+  const place = { root: path, prefix: childPath(leases, 'lease-') };
+  if (options.ifAvailable) return await contend(connection, place, options, deadline, awaitTurn);
+  const mutexPath = childPath(path, 'locks');
+  for (;;) {
+    const mutex = await acquireLock(
+      connection,
+      mutexPath,
+      MARKERS.exclusive,
+      options,
+      deadline,
+      path,
+    );
+    try {
+      const permit = await contendOnce(
+        connection,
+        place,
+        options,
+        deadline,
+        awaitTurn,
+        mutex.session,
+      );
+      if (permit !== null) return permit;
+    } finally {
+      mutex.release().catch((error) => connection.report(error));
+    }
+  }
+}
+
+export async function readContenders(client: ZooKeeperClient, path: string): Promise<Contender[]> {
+  const contenders: Contender[] = [];
+  for (const name of await readQueue(client, path)) {
+    const contender = await readContender(client, childPath(path, name));
+    if (contender !== null) contenders.push(contender);
+  }
+  return contenders;
+}
+
+export function watchLeader(
+  watches: Watches,
+  path: string,
+  signal: AbortSignal | undefined,
+): Stream<Contender | null> {
+  const readLeader = async (client: ZooKeeperClient): Promise<Contender | null> => {
+    const [first] = await readQueue(client, path);
+    if (first === undefined) return null;
+    return (await readContender(client, childPath(path, first))) ?? (await readLeader(client));
+  };
+  let lastKey: string | null | undefined;
+  return watches.follow(path, 'changed', signal, async (stream) => {
+    const leader = await watches.connection.read(path, NO_DEADLINE, readLeader);
+    // The token alone can recur after the ensemble was wiped.
+    const key = leader && `${leader.token} ${leader.path}`;
+    if (key !== lastKey) stream.put(leader);
+    lastKey = key;
+  });
+}
+
+/** Waiting has no time limit by default. With `ifAvailable`, the client's call timeout applies. */
+function waitDeadline(connection: Connection, options: ContenderOptions): Deadline {
+  const isLimited = options.timeoutMs !== undefined || options.ifAvailable;
+  return isLimited ? connection.deadline(options) : { ...NO_DEADLINE, signal: options.signal };
+}
+
+/** A contender that loses its znode or session while it waits joins the end of the queue. */
+async function contend(...args: Parameters<typeof contendOnce>): Promise<HeldLock> {
+  for (;;) {
+    const lock = await contendOnce(...args);
+    if (lock !== null) return lock;
+  }
+}
+
+async function contendOnce(
+  connection: Connection,
+  { root, prefix }: Place,
+  options: ContenderOptions,
+  deadline: Deadline,
+  awaitTurn: AwaitTurn,
+  session?: Session,
+): Promise<HeldLock | null> {
+  const znode = {
+    path: prefix,
+    data: toBytes(options.id ?? os.hostname()),
+    flags: CreateMode.ephemeralSequential,
+    parents: recipeParents(root, options),
+    acl: connection.aclOrDefault(options.acl),
+    isProtected: true,
+    isContender: true,
+    session,
+  };
+  let candidate: HeldLock | undefined;
+  try {
+    const own = await createZnode(connection, znode, deadline);
+    const lock = new HeldLock(connection, own);
+    candidate = lock;
+    if (!(await awaitTurn(own)) || !(await lock.grant(deadline))) return null;
+    candidate = undefined;
+    return lock;
+  } catch (error) {
+    if (isError(error, 'SessionExpired')) return null;
+    throw error;
+  } finally {
+    candidate?.release().catch((error) => connection.report(error));
+  }
+}
+
+/** Waits until the blocker or the contender's own znode changes, or the session ends. */
+async function awaitChange(
+  connection: Connection,
+  { path: ownPath, session }: CreatedInSession,
+  blocker: string,
+  deadline: Deadline,
+): Promise<void> {
+  const cleanups: (() => void)[] = [];
+  const changed = new Promise((resolve) => {
+    cleanups.push(session.listen(blocker, resolve), session.listen(ownPath, resolve));
+  });
+  try {
+    // `exists` would leave a watch behind if the blocker is already gone.
+    const watch = (client: ZooKeeperClient) =>
+      client.getData(blocker, session.watcher).catch(nullIfMissing);
+    const reply = await connection.read(blocker, deadline, watch, session);
+    if (reply !== null) await until(deadline, changed);
+  } finally {
+    for (const cleanup of cleanups) cleanup();
+  }
+}
+
+/** The contenders' names, in order. */
+async function readQueue(
+  client: ZooKeeperClient,
+  path: string,
+  pattern = CONTENDER,
+): Promise<string[]> {
+  const sequenceOf = (name: string): number => Number(name.slice(-SEQUENCE_DIGITS));
+  const names = await readChildren(client, path);
+  return names.filter((name) => pattern.test(name)).sort((a, b) => sequenceOf(a) - sequenceOf(b));
+}
+
+async function readContender(client: ZooKeeperClient, path: string): Promise<Contender | null> {
+  const znode = await readZnode(client, path);
+  return znode === null ? null : { id: znode.text(), path, token: znode.stat.czxid };
+}

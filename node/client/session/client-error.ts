@@ -1,0 +1,106 @@
+/** Errors that the client's promises reject with: ZooKeeper's codes, names and messages. */
+import { ErrorCode } from '../../core/request/error-code.ts';
+import type { MultiOp } from '../../core/request/requests.ts';
+import type { TxnResult } from '../../core/tree/txn-result.ts';
+
+/** The default name and message are the capitalized `ErrorCode` key. These maps override them. */
+const NAMES = new Map<number, string>([
+  [ErrorCode.invalidAcl, 'InvalidACL'],
+  [ErrorCode.apiError, 'APIError'],
+]);
+const MESSAGES = new Map<number, string>([
+  [ErrorCode.notEmpty, 'Directory not empty'],
+  [ErrorCode.sessionExpired, 'Session expired'],
+  [ErrorCode.sessionMoved, 'Session moved'],
+  [ErrorCode.notReadOnly, 'Not a read-only call'],
+  [ErrorCode.noWatcher, 'No such watcher'],
+  [ErrorCode.reconfigDisabled, 'Reconfig is disabled'],
+  [ErrorCode.sessionClosedRequireSaslAuth, 'Session closed because client failed to authenticate'],
+  [ErrorCode.throttledOp, 'Op throttled due to high load'],
+  [ErrorCode.quotaExceeded, 'Quota has exceeded'],
+  [ErrorCode.ephemeralOnLocalSession, 'Ephemeral node on local session'],
+]);
+for (const [key, code] of Object.entries(ErrorCode)) {
+  if (!NAMES.has(code)) NAMES.set(code, key.charAt(0).toUpperCase() + key.slice(1));
+}
+
+export class ZooKeeperError extends Error {
+  /** One of `ErrorCode`, or a code unknown to this version. */
+  readonly code: number;
+  /** The path of the request, as the caller gave it. */
+  readonly path: string | undefined;
+
+  constructor(code: number, path?: string, options?: ErrorOptions) {
+    const pathSuffix = path === undefined ? '' : ` for ${path}`;
+    super(`KeeperErrorCode = ${MESSAGES.get(code) ?? errorName(code)}${pathSuffix}`, options);
+    this.name = errorName(code);
+    this.code = code;
+    this.path = path;
+  }
+}
+
+/** A ConnectionLoss caused by TLS. The message is one line with the server and the remedy. */
+export class TlsError extends ZooKeeperError {
+  constructor(message: string, options?: ErrorOptions) {
+    super(ErrorCode.connectionLoss, undefined, options);
+    this.message = message;
+  }
+}
+
+/** A ConnectionLoss of a write that has not taken effect, and never will. */
+export class NotAppliedError extends ZooKeeperError {
+  /** A later write has been applied, so resending this one would break their order. */
+  readonly isOvertaken: boolean;
+
+  constructor(path: string | undefined, isOvertaken: boolean) {
+    super(ErrorCode.connectionLoss, path);
+    this.isOvertaken = isOvertaken;
+  }
+}
+
+/** An AuthFailed with a one-line explanation. */
+export class LoginError extends ZooKeeperError {
+  constructor(message: string) {
+    super(ErrorCode.authFailed);
+    this.message = message;
+  }
+}
+
+/** The server demands a login that the client has not tried. */
+export class LoginRequiredError extends LoginError {
+  constructor(server: string | undefined) {
+    super(`${server} requires a login`);
+  }
+}
+
+/** `NoNode`, `BadVersion` …; `Unknown error N` for a code that is not in the table. */
+export function errorName(code: number): string {
+  return NAMES.get(code) ?? `Unknown error ${code}`;
+}
+
+export function hasCode(error: unknown, code: ErrorCode): error is ZooKeeperError {
+  return error instanceof ZooKeeperError && error.code === code;
+}
+
+/** The error of a failed multi: the operation that failed, and the server's result for each. */
+export class MultiError extends ZooKeeperError {
+  readonly index: number;
+  /** The codes are 0 before `index`, the error at `index`, and RuntimeInconsistency after it. */
+  readonly results: readonly TxnResult[];
+
+  constructor(code: number, path: string | undefined, index: number, results: TxnResult[]) {
+    super(code, path);
+    this.index = index;
+    this.results = results;
+  }
+
+  /** Undefined when every operation succeeded. */
+  static of(ops: readonly MultiOp[], results: TxnResult[]): MultiError | undefined {
+    const isFailure = (code: number) => code !== 0 && code !== ErrorCode.runtimeInconsistency;
+    let index = results.findIndex(({ err }) => isFailure(err));
+    if (index === -1) index = results.findIndex(({ err }) => err !== 0);
+    const result = results[index];
+    if (result === undefined) return undefined;
+    return new MultiError(result.err, ops[index]?.path, index, results);
+  }
+}

@@ -1,6 +1,0 @@
-/** The worker thread that server/start-check.ts starts. */
-import { parentPort, workerData } from 'node:worker_threads';
-import { OsDisk } from '../../log/os-disk.ts';
-import { dryRun } from './dry-run.ts';
-
-parentPort?.postMessage(dryRun(new OsDisk(), workerData));

@@ -1,0 +1,72 @@
+/** The dialog that deletes a subtree. It shows the number of znodes first. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { printable } from '../../../../../core/printable.ts';
+import { parentOf } from '../../../../../core/tree/path.ts';
+import type { DeleteResponse, SubtreeCount } from '../../api-types.ts';
+import { refresh, remove } from '../api.ts';
+import { Form, finishDialog } from '../parts/dialog.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
+import { Field } from '../parts/fields.tsx';
+import { pluralize } from '../parts/format.ts';
+import { PathList } from '../parts/path-list.tsx';
+import { linkTo } from '../route.ts';
+import { offerUndo } from './undo-offer.tsx';
+
+export function DeleteSubtree({ path }: { readonly path: string }): VNode {
+  const result = useFetch<SubtreeCount>('count', { path });
+  const [typed, setTyped] = useState('');
+  const submit = async (zxid: string, count: number, ephemeralCount: number): Promise<void> => {
+    const query = { path, zxid, keep: 'true' };
+    const { token } = await remove<DeleteResponse>('subtree', query).catch((error) => {
+      // The subtree may have changed, so recount it and ask for confirmation again.
+      setTyped('');
+      refresh();
+      throw error;
+    });
+    if (token !== undefined) offerUndo({ token, path, count, ephemeralCount });
+    location.hash = linkTo('tree', parentOf(path));
+    finishDialog(`Deleted ${path}`);
+  };
+  return (
+    <Loaded result={result}>
+      {({ count, ephemerals, isUndoable, isRestorable, endsLogin, zxid }) => (
+        <Form
+          action={`Delete ${pluralize(count, 'znode')}`}
+          isDangerous
+          isDisabled={count > 1 && printable(typed) !== printable(path)}
+          onSubmit={() => submit(zxid, count, ephemerals.length)}
+        >
+          <p>
+            {count === 1
+              ? 'This znode has no children.'
+              : `This deletes the znode and its ${pluralize(count - 1, 'descendant')}.`}
+          </p>
+          {endsLogin && (
+            <p class="note warn">
+              No other ACL names your user. After this delete, you cannot log in or undo it.
+            </p>
+          )}
+          {!isUndoable && (
+            <p class="note warn">
+              {isRestorable
+                ? 'The subtree is too large for the history. Undo works only immediately.'
+                : 'This cannot be fully undone: the subtree is too large, or you lack permission ' +
+                  'to recreate all of it. Export it first to keep a copy.'}
+            </p>
+          )}
+          {ephemerals.length > 0 && (
+            <p class="note warn">
+              Active clients own {pluralize(ephemerals.length, 'ephemeral znode')} here. They may
+              lose a lock or a registration. This cannot be undone.
+            </p>
+          )}
+          <PathList paths={ephemerals} />
+          {count > 1 && (
+            <Field label={`Type ${printable(path)} to confirm`} value={typed} onInput={setTyped} />
+          )}
+        </Form>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,164 @@
+/**
+ * Subtree export and import as JSON. An import never deletes a znode or changes an existing ACL.
+ */
+import { createHash } from 'node:crypto';
+import { createRequest } from '../../../../client/session/create-request.ts';
+import { OpCode } from '../../../../core/request/op-code.ts';
+import { CreateMode, type MultiOp } from '../../../../core/request/requests.ts';
+import { fixupAcl } from '../../../../core/tree/acl/access.ts';
+import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../../core/tree/acl/acl.ts';
+import { ownerKind } from '../../../../core/tree/owner.ts';
+import { childPath, parentOf } from '../../../../core/tree/path.ts';
+import type { Data } from '../../../../core/tree/txn.ts';
+import { VALID_ACL_RULE } from '../../../http/client-errors.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import { WorkUnits } from '../../../sessions/sliced-work.ts';
+import type { Export, ExportedZnode, ImportPlan } from '../api-types.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+import { BYTES_PER_UNIT, type Scan } from '../queries/scan.ts';
+import { checkRequestSize, writeAll } from './batches.ts';
+import type { ApiCall } from './call.ts';
+import { walkSubtree } from './subtree-walk.ts';
+import { encodeAcl, encodeContent, parseAcl, parseData, parseFields, parsePath } from './values.ts';
+
+const { subtreeBytesMax, subtreeZnodesMax } = WEB_UI_LIMITS;
+const REMEDY = 'export it in parts, or back up the whole tree';
+/** An import writes more than its file size, because of absolute paths and inherited ACLs. */
+const WRITTEN_BYTES_MAX = 2 * subtreeBytesMax;
+
+export function exportSubtree(call: ApiCall): Promise<Export> {
+  const prefixLength = childPath(call.path, '').length;
+  const znodes: ExportedZnode[] = [];
+  const skipped: string[] = [];
+  // Count the bytes of the equivalent import request, so that every export can be imported.
+  let bytes = JSON.stringify({ znodes }).length;
+  return call.runLimited('subtrees', async () => {
+    await walkSubtree(call, REMEDY, (node, isReadable) => {
+      const { path, acl } = node;
+      const owner = ownerKind(node.ephemeralOwner);
+      if (!isReadable || owner === 'session' || owner === 'ttl' || path === '/zookeeper') {
+        skipped.push(path);
+        return false;
+      }
+      const hasDefaultAcl =
+        acl === OPEN_ACL_UNSAFE && (znodes.length === 0 || node.parent.acl === acl);
+      const znode: ExportedZnode = {
+        path: path.slice(prefixLength),
+        ...encodeContent(node.dataView),
+        ...(owner === 'container' ? { isContainer: true } : {}),
+        ...(hasDefaultAcl ? {} : { acl: encodeAcl(exportedAcl(call, acl)) }),
+      };
+      znodes.push(znode);
+      bytes += Buffer.byteLength(JSON.stringify(znode)) + 1;
+      if (bytes <= subtreeBytesMax) return true;
+      throw new HttpError(413, `This subtree exceeds ${subtreeBytesMax} bytes; ${REMEDY}.`);
+    });
+    return { znodes, skipped };
+  });
+}
+
+/**
+ * Password hashes are exported only if the caller has the ADMIN permission. Otherwise each digest
+ * id is replaced with `auth`, which stands for the user who later imports the file.
+ */
+function exportedAcl({ access }: ApiCall, acl: AclList): AclList {
+  if (access.allows(acl, Perms.admin)) return acl;
+  return acl.map((it) =>
+    it.id.scheme === 'digest' ? { ...it, id: { scheme: 'auth', id: '' } } : it,
+  );
+}
+
+/**
+ * Without the `plan` parameter, this is a dry run. It returns a hash of the affected znodes as
+ * `plan`, and the real import writes only if that hash still matches.
+ */
+export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
+  const { znodes } = await call.body('znodes', 'skipped');
+  if (!Array.isArray(znodes) || znodes.length > subtreeZnodesMax) {
+    throw new HttpError(400, `The field znodes must list at most ${subtreeZnodesMax} znodes.`);
+  }
+  return await call.runLimited('subtrees', async () => {
+    const size = znodes.length * WorkUnits.znode;
+    const { ops, plan } = await call.scan(size, () => planImport(call, znodes));
+    const approvedPlan = call.query.get('plan');
+    if (approvedPlan === plan) await writeAll(call, ops);
+    else if (approvedPlan !== null) {
+      throw new HttpError(409, 'Nothing was imported: the tree has changed since the review.');
+    }
+    const changed = ops.filter(({ type }) => type === OpCode.setData).map(({ path }) => path);
+    const created = ops.filter(({ type }) => type !== OpCode.setData).map(({ path }) => path);
+    return { created, changed, equal: znodes.length - ops.length, plan };
+  });
+}
+
+function* planImport(call: ApiCall, znodes: unknown[]): Scan<{ ops: MultiOp[]; plan: string }> {
+  const ops: MultiOp[] = [];
+  const hash = createHash('sha256');
+  const acls = new Map<string, AclList>();
+  let writtenBytes = 0;
+  for (const [index, value] of znodes.entries()) {
+    const { path, data, flags, acl: importedAcl } = parseZnode(call, value, `znodes[${index}]`);
+    if (acls.has(path)) throw new HttpError(400, `znodes[${index}] repeats the path ${path}.`);
+    const node = call.tree.get(path) && call.requireReadable(path);
+    const parentAcl = acls.get(parentOf(path)) ?? call.requireZnode(parentOf(path)).acl;
+    const acl = node?.acl ?? importedAcl ?? parentAcl;
+    acls.set(path, acl);
+    if (node === undefined) {
+      if (!call.access.allows(parentAcl, Perms.create)) throw forbiddenError('create', path);
+      ops.push(createRequest(OpCode.create, path, data, { acl, flags }));
+    } else if (Buffer.compare(node.dataView ?? EMPTY, data ?? EMPTY) !== 0) {
+      if (!call.access.allows(acl, Perms.write)) throw forbiddenError('change', path);
+      ops.push({ type: OpCode.setData, path, data, version: node.version });
+    }
+    hash.update(`${path}\n${node?.mzxid}\n`);
+    const bytes = checkRequestSize(call, { path, data, acl });
+    writtenBytes += bytes;
+    if (writtenBytes > WRITTEN_BYTES_MAX) {
+      throw new HttpError(413, `The import exceeds ${WRITTEN_BYTES_MAX} bytes; split it.`);
+    }
+    yield 4 * WorkUnits.znode + bytes / BYTES_PER_UNIT;
+  }
+  return { ops, plan: hash.digest('hex') };
+}
+
+const EMPTY = new Uint8Array(0);
+
+interface Imported {
+  readonly path: string;
+  readonly data: Data;
+  readonly flags: number;
+  readonly acl: AclList | undefined;
+}
+
+function parseZnode(call: ApiCall, value: unknown, field: string): Imported {
+  const fields = parseFields(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
+  const { path: relativePath, isContainer, acl: entries } = fields;
+  if (typeof relativePath !== 'string' || relativePath.startsWith('/')) {
+    throw new HttpError(400, `${field}.path must be relative, like "a/b", or "" for the root.`);
+  }
+  const acl =
+    entries === undefined
+      ? undefined
+      : fixupAcl(
+          parseAcl(entries, `${field}.acl`, null),
+          call.caller.ids,
+          undefined,
+          call.ui.runtime.clients.aclSchemes,
+        );
+  if (typeof acl === 'number') {
+    throw new HttpError(400, `${field}.acl ${VALID_ACL_RULE}.`);
+  }
+  return {
+    path:
+      relativePath === ''
+        ? call.path
+        : parsePath(childPath(call.path, relativePath), `${field}.path`),
+    data: parseData(fields, field),
+    flags: isContainer === true ? CreateMode.container : CreateMode.persistent,
+    acl,
+  };
+}
+
+function forbiddenError(verb: string, path: string): HttpError {
+  return new HttpError(403, `Nothing was imported: you lack permission to ${verb} ${path}.`);
+}

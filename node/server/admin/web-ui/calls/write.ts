@@ -1,0 +1,53 @@
+/** API handlers that modify one znode. */
+import { createRequest } from '../../../../client/session/create-request.ts';
+import { OpCode } from '../../../../core/request/op-code.ts';
+import { fixupAcl, OPTIONAL_SCHEMES } from '../../../../core/tree/acl/access.ts';
+import { type AclList, Perms } from '../../../../core/tree/acl/acl.ts';
+import { parentOf } from '../../../../core/tree/path.ts';
+import { formatZxid } from '../../../../core/zxid.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import { checkRequestSize, writeAll } from './batches.ts';
+import type { ApiCall } from './call.ts';
+import { parseAcl, parseData } from './values.ts';
+
+/** The znode inherits its parent's ACL, so that a protected subtree stays protected. */
+export async function createZnode(call: ApiCall): Promise<void> {
+  const { path } = call;
+  const data = parseData(await call.body('text', 'base64'), 'The body');
+  const { acl } = call.requireZnode(parentOf(path));
+  await writeAll(call, [createRequest(OpCode.create, path, data, { acl })]);
+}
+
+export async function setData(call: ApiCall): Promise<void> {
+  const { path, version } = call;
+  const data = parseData(await call.body('text', 'base64'), 'The body');
+  checkSameZnode(call);
+  await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
+}
+
+export async function setAcl(call: ApiCall): Promise<void> {
+  const { path, version, caller } = call;
+  const { acl: entries } = await call.body('acl');
+  const acl = parseAcl(entries, 'acl', call.ui.runtime.config.digestAlgorithm);
+  checkRequestSize(call, { path, acl });
+  // Allow all optional schemes: the leader may accept one that is disabled on this server, and
+  // rejecting it here would skip the lockout check.
+  const stored = fixupAcl(acl, caller.ids, undefined, OPTIONAL_SCHEMES);
+  if (typeof stored !== 'number') checkNoLockout(call, stored);
+  checkSameZnode(call);
+  await call.client.setAcl(path, acl, version);
+}
+
+export function checkNoLockout({ access }: ApiCall, acl: AclList): void {
+  if (access.allows(acl, Perms.read) && access.allows(acl, Perms.admin)) return;
+  const remedy = 'it needs an entry that lets you read the znode and change its ACL';
+  throw new HttpError(400, `This ACL would lock you out; ${remedy}.`);
+}
+
+/** A deleted and recreated znode can have the same version, so compare czxid too. */
+function checkSameZnode(call: ApiCall): void {
+  const { path, query } = call;
+  if (!query.has('czxid') || query.get('czxid') === formatZxid(call.requireReadable(path).czxid))
+    return;
+  throw new HttpError(409, `The znode ${path} was deleted and recreated; reload it.`);
+}

@@ -1,0 +1,130 @@
+/**
+ * Lists sessions. Every server has all global sessions and their ephemerals, but a connection, with
+ * its address and watches, is known only to the server that holds it.
+ */
+import type { SessionId } from '../../../../core/session-id.ts';
+import type { DataTree } from '../../../../core/tree/data-tree.ts';
+import { parseZnodeData } from '../../../isos/json.ts';
+import { leaseOf } from '../../../isos/service-instance.ts';
+import { parseRemoteAddress } from '../../../net/java-address.ts';
+import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
+import type { ClientSession } from '../../../sessions/client-session.ts';
+import { WorkUnits } from '../../../sessions/sliced-work.ts';
+import type { Session, SessionConnection, Sessions } from '../api-types.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+import type { AccessChecker } from './access-checker.ts';
+import type { Scan } from './scan.ts';
+import { ReachableSet } from './search.ts';
+
+const { rowsMax } = WEB_UI_LIMITS;
+const PATH_CHARS_MAX = 200_000;
+/** Larger znodes are assumed not to be service registry entries, and are not parsed. */
+const REGISTRY_ENTRY_BYTES_MAX = 8192;
+const ROW_UNITS = 100;
+
+/** One page of the sessions whose id or address contains `text`. */
+export function* listSessions(
+  runtime: PeerRuntime,
+  access: AccessChecker,
+  text: string,
+  offset: number,
+): Scan<Sessions> {
+  const sessions: Session[] = [];
+  const needle = text.toLowerCase();
+  let [count, connected] = [0, 0];
+  for (const [id, client] of allSessions(runtime)) {
+    if (needle === '' || `${id} ${client?.connection.remote ?? ''}`.includes(needle)) {
+      const isOnPage = count >= offset && sessions.length < rowsMax;
+      const session = isOnPage ? describeSession(runtime, access, id) : null;
+      if (session !== null) sessions.push(session);
+      if (isOnPage) yield ROW_UNITS;
+      count += 1;
+      if (client !== undefined) connected += 1;
+    }
+    yield WorkUnits.znode;
+  }
+  return { sessions, count, connected };
+}
+
+/** Null if this server does not know the session. */
+export function describeSession(
+  runtime: PeerRuntime,
+  access: AccessChecker,
+  id: SessionId,
+): Session | null {
+  const { replica, clients, config, leaderService } = runtime;
+  const { tree } = replica;
+  const client = clients.connectedSession(id);
+  const timeoutMs = client?.timeoutMs ?? tree.sessions.get(id);
+  if (timeoutMs === undefined) return null;
+  const knownSid =
+    client === undefined ? (leaderService?.sessions.ownerOf(id) ?? null) : config.sid;
+  const [oldest] = tree.ephemeralNodesOf(id);
+  const readable = oldest !== undefined && access.canRead(oldest.acl) ? oldest : null;
+  const mayBeRegistryEntry = readable !== null && readable.dataLength <= REGISTRY_ENTRY_BYTES_MAX;
+  const connection = client === undefined ? null : describeConnection(runtime, client);
+  const times = [readable?.ctime, connection?.sinceMs].filter((it) => it !== undefined);
+  return {
+    id: String(id),
+    timeoutMs,
+    // The top byte of an id is the server that created the session.
+    sid: knownSid ?? id.hi >>> 24,
+    isSidCurrent: knownSid !== null,
+    sinceMs: times.length === 0 ? null : Math.min(...times),
+    ephemerals: tree.ephemeralsCountOf(id),
+    isLease: mayBeRegistryEntry && leaseOf(parseZnodeData(readable.dataView)) === String(id),
+    connection,
+  };
+}
+
+/**
+ * Lists the session's ephemerals, up to a limit. Includes only those that the caller can reach by
+ * listing from the root and may read, because the owner is part of the stat, which requires READ.
+ */
+export function* listEphemeralPaths(
+  tree: DataTree,
+  access: AccessChecker,
+  id: SessionId,
+): Scan<string[]> {
+  const paths: string[] = [];
+  let chars = 0;
+  for (const node of tree.ephemeralNodesOf(id)) {
+    const reachable = new ReachableSet(tree.get('/'), access);
+    if (access.canRead(node.acl) && reachable.has(node)) {
+      chars += node.path.length;
+      if (paths.push(node.path) === rowsMax || chars > PATH_CHARS_MAX) break;
+    }
+    yield (1 + reachable.units) * WorkUnits.znode;
+  }
+  return paths;
+}
+
+type Listed = readonly [SessionId, ClientSession | undefined];
+
+/** This server's network clients, then those of other servers, then its in-process clients. */
+function* allSessions(runtime: PeerRuntime): Generator<Listed> {
+  yield* connectedSessions(runtime, false);
+  for (const [id] of runtime.replica.tree.sessions.entries()) {
+    if (runtime.clients.connectedSession(id) === undefined) yield [id, undefined];
+  }
+  yield* connectedSessions(runtime, true);
+}
+
+function* connectedSessions(runtime: PeerRuntime, isInProcess: boolean): Generator<Listed> {
+  const { clientPort, clients } = runtime;
+  for (const connection of clientPort.connections) {
+    const client = connection.isInProcess === isInProcess && clients.sessionOf(connection);
+    if (client && clients.connectedSession(client.id) === client) yield [client.id, client];
+  }
+}
+
+function describeConnection({ replica }: PeerRuntime, client: ClientSession): SessionConnection {
+  const { remote, stats, isInProcess } = client.connection;
+  return {
+    address: parseRemoteAddress(remote),
+    port: isInProcess ? null : Number(remote.slice(remote.lastIndexOf(':') + 1)),
+    sinceMs: stats.establishedAtMs,
+    watches: replica.watches.countOf(client),
+    requests: stats.received,
+  };
+}

@@ -1,0 +1,88 @@
+/** Serves four-letter words on the client port, and time-slices long responses. */
+
+import { systemTimers } from '../../../common/system/system-clock.ts';
+import { InvariantError } from '../../../core/invariant.ts';
+import type { Log } from '../../../core/log-sink.ts';
+import type { ClientConnection } from '../../net/client/client-connection.ts';
+import { LogLimiter } from '../../net/log-limiter.ts';
+import { type SlicedJob, type SlicedWork, WorkUnits } from '../../sessions/sliced-work.ts';
+import { type FourLetterServer, runFourLetterWord } from './four-letter.ts';
+
+export class FourLetterService {
+  private readonly server: FourLetterServer;
+  private readonly slices: Pick<SlicedWork, 'add'>;
+  private readonly log: Log;
+  private readonly logLimiter = new LogLimiter(systemTimers);
+
+  constructor(server: FourLetterServer, slices: Pick<SlicedWork, 'add'>, log: Log) {
+    this.server = server;
+    this.slices = slices;
+    this.log = log;
+  }
+
+  answer(connection: ClientConnection, word: string, argument: Uint8Array): void {
+    const onError = (error: unknown): void => this.fail(connection, word, error);
+    try {
+      const server = { ...this.server, isSecurePort: connection.isOnSecurePort };
+      const response = runFourLetterWord(word, argument, server);
+      if (response === null) connection.close(`${word} is missing its argument`);
+      else if (typeof response === 'string') connection.respond(response);
+      else this.slices.add(new SlicedResponse(connection, response, onError));
+    } catch (error) {
+      onError(error);
+    }
+  }
+
+  /** An error fails only the request, unless it indicates corrupt state. */
+  private fail(connection: ClientConnection, word: string, error: unknown): void {
+    if (error instanceof InvariantError) throw error;
+    const hidden = this.logLimiter.admit(word);
+    if (hidden !== null) this.log.error(`the four-letter word ${word} failed`, { error, hidden });
+    connection.respond(`${word} failed; see the server's log.\n`);
+  }
+}
+
+class SlicedResponse implements SlicedJob {
+  /** The size is unknown, so jobs of known size run first. */
+  readonly remaining = Number.MAX_SAFE_INTEGER;
+  readonly blocksApply = false;
+  private readonly connection: ClientConnection;
+  private readonly chunks: Generator<string>;
+  private readonly onError: (error: unknown) => void;
+  private text = '';
+
+  constructor(
+    connection: ClientConnection,
+    chunks: Generator<string>,
+    onError: (error: unknown) => void,
+  ) {
+    this.connection = connection;
+    this.chunks = chunks;
+    this.onError = onError;
+  }
+
+  run(units: number): boolean {
+    try {
+      return this.advance(units);
+    } catch (error) {
+      this.onError(error);
+      return true;
+    }
+  }
+
+  private advance(units: number): boolean {
+    if (!this.connection.isUsable) {
+      this.chunks.return(undefined);
+      return true;
+    }
+    for (let unitsLeft = units; unitsLeft > 0; unitsLeft -= WorkUnits.path) {
+      const { done, value } = this.chunks.next();
+      if (done === true) {
+        this.connection.respond(this.text);
+        return true;
+      }
+      this.text += value;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,12 @@
+/** The one list of an ensemble's problems, which `status`, `doctor` and the web UI show. */
+import { type Finding, rankFindings } from '../../../core/boards/finding.ts';
+import { memberProblems } from './member-problems.ts';
+import type { Reports } from './reports.ts';
+import { serverProblems } from './server-problems.ts';
+import { settingProblems } from './setting-problems.ts';
+
+/** A pure function. The most likely cause comes first. */
+export function findProblems(reports: Reports): Finding[] {
+  const checks = [memberProblems, serverProblems, settingProblems];
+  return rankFindings(checks.flatMap((check) => [...check(reports)]));
+}

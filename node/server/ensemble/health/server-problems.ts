@@ -1,0 +1,127 @@
+/** Problems of single servers: their boards, data, certificates, memory and MQTT bridges. */
+import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
+import { boardCommand, run, settingRemedy } from '../../../common/config/remedies.ts';
+import { picket } from '../../../common/formats/command-text.ts';
+import { explainVolatileStorage } from '../../../core/boards/board-format.ts';
+import { formatServers } from '../../../core/boards/domains.ts';
+import { formatFailoverRisk } from '../../../core/boards/failover-risks.ts';
+import { type Findings, finding } from '../../../core/boards/finding.ts';
+import { Remedy } from '../../../core/boards/remedy.ts';
+import { formatRestartRisk } from '../../../core/boards/self-care-format.ts';
+import { describeRetained } from '../../../core/bridge-report.ts';
+import { formatExpiry, isExpiring } from '../../../core/certificate-expiry.ts';
+import { groupByValue, type Reports, siteOf } from './reports.ts';
+
+const TREE_WARNING_SHARE = 0.8;
+const TREE_ERROR_SHARE = 0.95;
+const MIB = 1024 * 1024;
+const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/operate/recovery.md';
+
+export function* serverProblems(reports: Reports): Findings {
+  for (const board of reports.boards) yield* boardProblems(board, reports);
+  yield* treeProblems(reports);
+  yield* bridgeProblems(reports);
+}
+
+function* boardProblems(board: Reports['boards'][number], reports: Reports): Findings {
+  const { sid, role, health, catchUp, dataProblem, onRestart, sensorProblem } = board;
+  const view = reports.views.find(({ askedSid }) => askedSid === sid);
+  const site = siteOf(reports, sid);
+  if (catchUp !== undefined) {
+    const remedy = 'wait; see docs/reference/storage.md, "Catching up"';
+    yield finding('warning', 'not-serving', `server ${sid} is catching up: ${catchUp}`, remedy);
+  }
+  // A server that waits for a repair reports a more precise reason for not serving.
+  if (dataProblem && view?.data?.state !== 'waiting')
+    yield finding('error', 'data', `server ${sid}: ${dataProblem}`, DAMAGE_REMEDY);
+  if (onRestart) yield finding('warning', 'data', formatRestartRisk(sid, onRestart), DAMAGE_REMEDY);
+  if (board.volatileStorage) {
+    const advice = explainVolatileStorage(`the data of server ${sid}`, board.volatileStorage);
+    yield finding('warning', 'data-volatile', advice.reason, advice.remedy);
+  }
+  if (board.failoverRisk) {
+    const diagnose = `run ${picket('doctor')} on each board`;
+    const remedy = `keep the other voters running. If this lasts, ${diagnose}`;
+    yield finding('error', 'failover-risk', formatFailoverRisk(sid, board.failoverRisk), remedy);
+  }
+  const readings = run(boardCommand(site, 'board'), 'to see the readings, run on that board');
+  if (sensorProblem) {
+    const ignore = settingRemedy(site, 'picket.fault.SIGNAL=off', 'there').after(
+      'to do without it, ',
+    );
+    const remedy = new Remedy('check its driver or the host agent', readings, ignore);
+    yield finding('warning', 'peer-board', `server ${sid}: ${sensorProblem}`, remedy);
+  }
+  const hasFault = health === 'degraded' && !board.isDegradedByStorage && role !== 'offline';
+  if (role === 'waiting' || hasFault) {
+    const state = role === 'waiting' ? 'not voting' : 'degraded';
+    const text = `server ${sid} is ${state}: ${board.reason}`;
+    // Also for doctor's own server, so that its local sensor and disk tests rank higher.
+    yield finding('error', 'peer-board', text, new Remedy('fix the fault', readings));
+  }
+  // Without a real-time clock, a board's time can lag but not lead, so use the later time.
+  const nowMs = Math.max(view?.timeMs ?? 0, reports.nowMs);
+  for (const { key, subject, expiresAtMs } of board.certificates ?? []) {
+    if (!isExpiring(expiresAtMs, nowMs)) continue;
+    const certificate = `the certificate ${subject} in ${key} of server ${sid}`;
+    const text = `${certificate} ${formatExpiry(expiresAtMs - nowMs)}`;
+    const remedy = 'renew it: see docs/operate/tls.md, "Renewal"';
+    yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
+  }
+}
+
+/** The leader's limit applies, and any server may lead next. */
+function* treeProblems(reports: Reports): Findings {
+  const { views, own, leaderSid } = reports;
+  const trees = views
+    .flatMap(({ askedSid: sid, tree }) => (tree ? { sid, ...tree } : []))
+    .filter(({ bytes, bytesMax }) => bytes >= TREE_WARNING_SHARE * bytesMax)
+    .sort((a, b) => a.bytesMax - b.bytesMax || a.sid - b.sid);
+  const [fullest] = trees;
+  if (fullest === undefined) return;
+  const isFull = trees.some(
+    (it) =>
+      it.bytes >= TREE_ERROR_SHARE * it.bytesMax && [leaderSid, own?.askedSid].includes(it.sid),
+  );
+  const usage = `${formatBytes(fullest.bytes)} of ${formatBytes(fullest.bytesMax)} of memory`;
+  const servers = formatServers(trees.map(({ sid }) => sid));
+  const text = `the tree uses ${usage} on ${servers}; at that limit, writes fail with SystemError`;
+  yield finding(
+    isFull ? 'error' : 'warning',
+    'tree-full',
+    text,
+    treeRemedy(reports, fullest.bytes),
+  );
+}
+
+/** A board that cannot hold two trees is killed for lack of memory whenever it needs a copy. */
+function treeRemedy({ views, boards, site }: Reports, bytes: number): string | Remedy {
+  const limits = boards.map(({ sid }) => {
+    return { sid, max: views.find((it) => it.askedSid === sid)?.tree?.copyBytesMax ?? 0 };
+  });
+  const [{ sid, max } = { sid: 0, max: 0 }] = limits.sort((a, b) => a.max - b.max);
+  if (max === 0) return `delete znodes. It is unknown whether server ${sid} has memory for more`;
+  const raised = MIB * Math.min(Math.ceil((1.5 * bytes) / MIB), Math.floor(max / MIB));
+  if (bytes < TREE_WARNING_SHARE * raised)
+    return settingRemedy(site, `picket.tree.bytesMax=${raised}`).after('delete znodes, or ');
+  return (
+    'delete znodes, or add memory: ' +
+    `server ${sid} can copy a tree of at most ${formatBytes(max)}`
+  );
+}
+
+function* bridgeProblems({ bridges, leaderSid }: Reports): Findings {
+  const reasons = new Map<number, string>();
+  for (const { sid, state, reason, retained } of bridges) {
+    if (reason !== '' && !(leaderSid === null && state === 'paused')) reasons.set(sid, reason);
+    if (!retained?.reason) continue;
+    const severity = retained.state === 'diverged' ? 'warning' : 'note';
+    const text = `the MQTT ${describeRetained(retained)}`;
+    yield finding(severity, 'mqtt-retained', text, "check the broker's limits and ACL");
+  }
+  for (const [reason, sids] of groupByValue(reasons)) {
+    const remedy = 'check that the broker runs; then check picket.mqtt.url, the login and the ACL';
+    const text = `the MQTT bridge of ${formatServers(sids)} has a problem: ${reason}`;
+    yield finding('error', 'mqtt', text, remedy);
+  }
+}

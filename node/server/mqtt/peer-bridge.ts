@@ -1,0 +1,102 @@
+/**
+ * Connects the server to the MQTT bridge: converts each tree change to a `CommittedChange`,
+ * numbered within its transaction, and gives the bridge access to the tree for resyncs.
+ */
+
+import type { Ids } from '../../core/request/requests.ts';
+import { checkAcl } from '../../core/tree/acl/access.ts';
+import { Perms } from '../../core/tree/acl/acl.ts';
+import type { DataTree } from '../../core/tree/data-tree.ts';
+import { parentOf } from '../../core/tree/path.ts';
+import { SPECIAL_PATHS } from '../../core/tree/special-znodes.ts';
+import { statOf, type Znode } from '../../core/tree/table/znode.ts';
+import type { TxnHeader } from '../../core/tree/txn.ts';
+import type { Zxid } from '../../core/zxid.ts';
+import type { ChangeKind } from '../../storage/replica/replica.ts';
+import type { LeaderService } from '../proposals/leader-service.ts';
+import { BRIDGE_ID_PATH, newBridgeIdData, parseBridgeId } from './bridge-id.ts';
+import type { CommittedChange, TreeSource, ZnodeState } from './committed-change.ts';
+import type { PathFilter } from './path-filter.ts';
+
+/** ACLs are checked as for a client without any identity, because subscribers are unknown. */
+const ANYONE: Ids = [];
+
+export class ChangeNumbering {
+  private zxid: Zxid = -1;
+  private index = 0;
+
+  /** The change's data is valid only until the tree changes again. */
+  change(kind: ChangeKind, node: Znode, header: TxnHeader): CommittedChange {
+    this.index = header.zxid === this.zxid ? this.index + 1 : 0;
+    this.zxid = header.zxid;
+    const isDeleted = kind === 'deleted';
+    return {
+      zxid: header.zxid,
+      index: this.index,
+      kind,
+      path: node.path,
+      data: isDeleted ? null : node.dataView,
+      stat: isDeleted ? null : statOf(node),
+      timeMs: header.timeMs,
+      session: header.session,
+      isPrivate: isPrivate(node),
+      isOwnEphemeral: node.isEphemeral && node.ephemeralOwner.equals(header.session),
+    };
+  }
+}
+
+/** `tree` is a getter because a snapshot from the leader replaces the tree. */
+export function treeSource(tree: () => DataTree): TreeSource {
+  return {
+    *nodes() {
+      for (const node of tree().all()) yield stateOf(node);
+    },
+    get: (path) => {
+      const node = tree().get(path);
+      return node && stateOf(node);
+    },
+    has: (path) => tree().get(path) !== undefined,
+    // `nodeCount` counts the root twice and includes the unpublished /zookeeper znodes.
+    count: () => tree().nodeCount - SPECIAL_PATHS.length,
+    lastChangeZxid: (filter) => lastChangeZxid(tree(), filter),
+    bridgeId: () => {
+      const node = tree().get(BRIDGE_ID_PATH);
+      return node === undefined ? undefined : parseBridgeId(node.data, node.mtime);
+    },
+  };
+}
+
+/** Stores a new bridge id if the tree has none. `leader` is null unless this server leads. */
+export function assignBridgeId(leader: LeaderService | null): void {
+  leader?.setDataIfEmpty(BRIDGE_ID_PATH, newBridgeIdData());
+}
+
+/** Blocks the event loop, so for speed it visits only selected znodes and builds no paths. */
+function lastChangeZxid(tree: DataTree, { included, hidden }: PathFilter): Zxid {
+  const hiddenRows = new Set(hidden.map((path) => tree.get(path)?.row));
+  const parents: Znode[] = [];
+  let last = 0;
+  const visit = (node: Znode | undefined, isSelected: boolean): void => {
+    if (node === undefined || hiddenRows.has(node.row)) return;
+    last = Math.max(last, node.mzxid, node.pzxid);
+    if (isSelected && node.numChildren > 0) parents.push(node);
+  };
+  for (const root of included) {
+    visit(tree.get(root), true);
+    // If the subtree was deleted, only the pzxid of an ancestor records that change.
+    for (let path = root; path !== '/'; path = parentOf(path))
+      visit(tree.get(parentOf(path)), false);
+  }
+  for (let parent = parents.pop(); parent !== undefined; parent = parents.pop()) {
+    for (const child of parent.children()) visit(child, true);
+  }
+  return last;
+}
+
+export function stateOf(node: Znode): ZnodeState {
+  return { path: node.path, data: node.data, stat: statOf(node), isPrivate: isPrivate(node) };
+}
+
+export function isPrivate(node: Znode): boolean {
+  return !checkAcl(node.acl, Perms.read, ANYONE);
+}

@@ -1,0 +1,84 @@
+/**
+ * Clears retained requests. The leader executes only live messages, but a bridged broker sends its
+ * retained copy as a live message whenever it reconnects. MQTT 3.1.1 does not tell whether a live
+ * message was retained, so this class subscribes again, which delivers the retained copies. It has
+ * its own connection, because a broker whose ACL forbids the clearing may disconnect the client.
+ */
+import type { Cancel } from '../../../core/clock.ts';
+import type { BrokerLink } from '../broker-link.ts';
+import { REQUEST_LIMITS } from './limits.ts';
+import { requestFilters } from './request.ts';
+import { newClientIdSuffix, type RequestListenerOptions } from './request-listener.ts';
+
+type Options = Pick<RequestListenerOptions, 'base' | 'newLink' | 'timers' | 'log'>;
+
+const LIST_AFTER_MS = 500;
+const RETRY_AFTER_MS = 10 * 60_000;
+
+export class RetainedRequests {
+  private readonly options: Options;
+  private readonly link: BrokerLink;
+  private readonly unacknowledged = new Set<string>();
+  private cancelListing: Cancel | undefined;
+  private hasWarned = false;
+  private isEnded = false;
+
+  constructor(options: Options) {
+    this.options = options;
+    this.link = options.newLink(newClientIdSuffix(), {
+      onUp: () => this.listAfter(0),
+      onDown: (loss) => {
+        if (loss !== undefined && !loss.mayBeFailover && this.unacknowledged.size > 0)
+          this.onRefused(loss.reason);
+        this.unacknowledged.clear();
+      },
+      onUnreachable() {},
+      onMessage: (topic, payload, isRetained) => {
+        if (payload.length === 0) return;
+        const hasCapacity = this.unacknowledged.size < REQUEST_LIMITS.queueCountMax;
+        if (isRetained && hasCapacity) this.clear(topic);
+        else this.listAfter(LIST_AFTER_MS);
+      },
+    });
+    this.link.start();
+  }
+
+  end(): Promise<void> {
+    this.isEnded = true;
+    this.cancelListing?.();
+    return this.link.stop();
+  }
+
+  private listAfter(delayMs: number): void {
+    if (this.isEnded) return;
+    const { base, timers } = this.options;
+    this.cancelListing ??= timers.after(delayMs, () => {
+      this.cancelListing = undefined;
+      for (const filter of requestFilters(base))
+        this.link.subscribe(filter, 0, undefined, { isOptional: true });
+    });
+  }
+
+  private clear(topic: string): void {
+    if (this.unacknowledged.has(topic)) return;
+    this.unacknowledged.add(topic);
+    this.link.publish(topic, '', true, (refusal) => {
+      this.unacknowledged.delete(topic);
+      if (refusal !== undefined) this.onRefused(refusal.text);
+    });
+  }
+
+  private onRefused(reason: string): void {
+    const { base, log } = this.options;
+    this.cancelListing?.();
+    this.cancelListing = undefined;
+    this.listAfter(RETRY_AFTER_MS);
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    log.warn(
+      'MQTT bridge: cannot clear retained requests, so a bridged broker could repeat them. In ' +
+        `the broker's ACL, let the servers write ${requestFilters(base).join(' and ')}`,
+      { reason },
+    );
+  }
+}

@@ -1,0 +1,320 @@
+/**
+ * The client port (2181) and the secure client port. Accepts connections up to a per-address and a
+ * total limit, which both ports share, and flushes replies once per event-loop iteration. A
+ * misbehaving client loses only its own connection.
+ */
+
+import net from 'node:net';
+import { systemTimers } from '../../../common/system/system-clock.ts';
+import type { AcceptResult, Refusal, TlsAcceptor } from '../../../common/tls/acceptor.ts';
+import type { Timers } from '../../../core/clock.ts';
+import { invariant } from '../../../core/invariant.ts';
+import { countRefusal, type Log } from '../../../core/log-sink.ts';
+import { errorMessage } from '../../../core/system-error.ts';
+import { formatJavaAddress, unmapIpv4 } from '../java-address.ts';
+import { Listener, type ListenPolicy } from '../listener.ts';
+import { connectInProcess } from '../local/socket-pair.ts';
+import { LogLimiter } from '../log-limiter.ts';
+import { isLoopback } from '../names.ts';
+import type { Network, Socket } from '../network.ts';
+import { configureSocket } from '../sockets.ts';
+import { systemNetwork } from '../system-network.ts';
+import {
+  ClientConnection,
+  type ClientConnectionHandlers,
+  type ClientConnectionOptions,
+} from './client-connection.ts';
+import { ConnectionStats, PortStats } from './connection-stats.ts';
+import { FlushScheduler } from './flush-scheduler.ts';
+import { OutboundBacklog } from './outbound-backlog.ts';
+import { ReadScheduler } from './read-scheduler.ts';
+
+export interface ClientHandlers
+  extends Omit<ClientConnectionHandlers, 'onMisbehavior' | 'onDirty'> {
+  /** Called when a connection is accepted, before anything is read from it. */
+  onOpen?(connection: ClientConnection): void;
+}
+
+interface Endpoint {
+  readonly listenHost: string;
+  readonly listenPort: number;
+  readonly listenPolicy?: ListenPolicy;
+}
+
+/** Where a connection comes from. */
+type Origin = 'clientPort' | 'secureClientPort' | 'inProcess';
+
+type ConnectionDetails = Pick<
+  ClientConnectionOptions,
+  'socket' | 'remote' | 'isInProcess' | 'isOnSecurePort' | 'isTls' | 'certificateSubject'
+>;
+
+export interface ClientPortOptions extends Endpoint {
+  /** The address of secureClientPort. `enableTls` opens it. */
+  readonly secure?: Endpoint | undefined;
+  /** Port unification: whether the plain port also accepts TLS once `enableTls` is called. */
+  readonly isUnified?: boolean;
+  /** The TCP listen backlog; -1 for the platform's default. */
+  readonly backlog?: number;
+  /** Maximum connections per address; 0 for no limit. */
+  readonly maxClientCnxns: number;
+  /** Maximum connections in total; 0 for no limit. */
+  readonly maxCnxns: number;
+  /** Maximum connections that the open file limit allows. */
+  readonly openFilesForClients?: number | undefined;
+  /** jute.maxbuffer. */
+  readonly frameBytesMax: number;
+  /** Maximum outbound backlog per client. */
+  readonly outboundBytesMax: number;
+  /** Maximum outbound backlog of all clients combined. */
+  readonly outboundTotalBytesMax: number;
+  readonly replyBytesMax: number;
+  /** How long a connection may go without a session (10 s in ZooKeeper). */
+  readonly handshakeTimeoutMs: number;
+  /** All known four-letter words, whether whitelisted or not. */
+  readonly fourLetterWords: ReadonlySet<string>;
+  readonly handlers: ClientHandlers;
+  readonly log: Log;
+  readonly timers?: Timers;
+  readonly network?: Network;
+  /** Milliseconds since 1970, for the statistics. */
+  readonly wallClockMs?: () => number;
+}
+
+export class ClientPort {
+  readonly stats = new PortStats();
+  readonly listener: Listener;
+  readonly secureListener: Listener | undefined;
+  /** Called for each connection that a limit refuses. */
+  onLimit: (() => void) | undefined;
+  private readonly options: ClientPortOptions;
+  private readonly timers: Timers;
+  private readonly logLimiter: LogLimiter;
+  private readonly open = new Map<number, ClientConnection>();
+  private readonly portBacklog: OutboundBacklog<ClientConnection>;
+  private readonly readScheduler: ReadScheduler;
+  private readonly countByAddress = new Map<string, number>();
+  private readonly connectionHandlers: ClientConnectionHandlers;
+  private readonly flushes: FlushScheduler;
+  private acceptor: TlsAcceptor | undefined;
+  private lastId = 0;
+  private isClosed = false;
+
+  constructor(options: ClientPortOptions) {
+    this.options = options;
+    this.timers = options.timers ?? systemTimers;
+    this.logLimiter = new LogLimiter(this.timers);
+    this.portBacklog = new OutboundBacklog(
+      options.outboundTotalBytesMax,
+      options.replyBytesMax,
+      this.timers,
+    );
+    this.readScheduler = new ReadScheduler(this.timers);
+    this.flushes = new FlushScheduler(this.timers);
+    this.listener = this.newListener('clientPort', options);
+    this.secureListener = options.secure && this.newListener('secureClientPort', options.secure);
+    const { handlers } = options;
+    this.connectionHandlers = {
+      onFrame: (connection, frame) => handlers.onFrame(connection, frame),
+      onFourLetterWord: (connection, word, argument) =>
+        handlers.onFourLetterWord(connection, word, argument),
+      onClose: (connection, reason) => handlers.onClose(connection, reason),
+      onMisbehavior: ({ remote }, reason) => this.warn('misbehaviour', remote, reason),
+      onDirty: (connection) => this.flushes.add(connection),
+    };
+  }
+
+  get port(): number {
+    return this.listener.port;
+  }
+
+  /** Open connections, oldest first. */
+  get connections(): IterableIterator<ClientConnection> {
+    return this.open.values();
+  }
+
+  get connectionCount(): number {
+    return this.open.size;
+  }
+
+  /** Connections whose TLS handshake is not complete. They count toward the limits. */
+  get handshakeCount(): number {
+    return this.acceptor?.pendingCount ?? 0;
+  }
+
+  /** Why a port is not open yet, or null. */
+  get pendingReason(): string | null {
+    return this.listener.pendingReason ?? this.secureListener?.pendingReason ?? null;
+  }
+
+  /** Opens the plain port. */
+  start(): Promise<void> {
+    return this.listener.start();
+  }
+
+  /** Opens the secure port, if there is one. A failure is logged, and affects no other port. */
+  async enableTls(acceptor: TlsAcceptor): Promise<void> {
+    this.acceptor = acceptor;
+    await this.secureListener
+      ?.start()
+      .catch((error) => this.options.log.error(errorMessage(error)));
+  }
+
+  /** Closes all connections immediately; resolves when the port is free. `onClose` still fires. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    for (const connection of [...this.open.values()]) connection.close('this server is stopping');
+    this.acceptor?.close();
+    await Promise.all([this.listener.close(), this.secureListener?.close()]);
+  }
+
+  /**
+   * Opens an in-process connection on behalf of a client at `address`. It counts toward that
+   * address's limit and is listed with port 0, which no TCP connection has.
+   */
+  connectOnBehalfOf(address: string): Socket {
+    const { timers } = this;
+    const options = { remoteAddress: address, remotePort: 0, allowHalfOpen: true, timers };
+    return connectInProcess(options, (socket) => this.accept(socket, 'inProcess'));
+  }
+
+  /** Serves `socket` like a connection from loopback, but regardless of the connection limits. */
+  acceptReserved(socket: Socket): void {
+    socket.on('error', () => undefined);
+    if (this.isClosed) socket.destroy();
+    else this.addConnection('reserved', { socket, remote: formatJavaAddress('127.0.0.1', 0) });
+  }
+
+  private newListener(setting: Exclude<Origin, 'inProcess'>, at: Endpoint): Listener {
+    const { network = systemNetwork, backlog = -1, log } = this.options;
+    const onConnection = (socket: Socket): void => this.accept(socket, setting);
+    return new Listener(network.createServer({ allowHalfOpen: true }, onConnection), {
+      ...at.listenPolicy,
+      host: at.listenHost,
+      port: at.listenPort,
+      backlog,
+      purpose: setting === 'clientPort' ? 'client' : 'secure client',
+      setting: at.listenHost === '' ? setting : `${setting} or ${setting}Address`,
+      log,
+      timers: this.timers,
+      names: network,
+    });
+  }
+
+  private accept(socket: Socket, origin: Origin): void {
+    socket.on('error', () => undefined);
+    const { remoteAddress, remotePort: port } = socket;
+    if (this.isClosed || remoteAddress === undefined || port === undefined) {
+      socket.destroy();
+      return;
+    }
+    const address = unmapIpv4(remoteAddress);
+    const remote = formatJavaAddress(address, port);
+    const refusal = this.refusalReason(address);
+    if (refusal !== null) {
+      this.stats.refused += 1;
+      this.onLimit?.();
+      const log = countRefusal(this.options.log, {
+        cause: 'clientLimit',
+        address,
+        reason: refusal,
+      });
+      this.warn(address, remote, refusal, log);
+      socket.destroy();
+      return;
+    }
+    configureSocket(socket);
+    this.countByAddress.set(address, (this.countByAddress.get(address) ?? 0) + 1);
+    const isInProcess = origin === 'inProcess';
+    const isOnSecurePort = origin === 'secureClientPort';
+    const mayUseTls = isOnSecurePort || (!isInProcess && this.options.isUnified === true);
+    if (this.acceptor === undefined || !mayUseTls) {
+      if (!isInProcess) this.countPlain(address);
+      this.addConnection(address, { socket, remote, isInProcess });
+      return;
+    }
+    invariant(socket instanceof net.Socket, 'TLS needs the system network');
+    const onResult = (result: AcceptResult): void => {
+      if (result.kind === 'refused') return this.dropHandshake(address, remote, result);
+      if (result.kind === 'plain') this.countPlain(address);
+      const isTls = result.kind === 'tls';
+      // Disable `_writev`, which merges queued writes into one TLS record. Each frame needs its own
+      // record: see `ClientConnection.writeEachFrame`.
+      if (isTls) Object.assign(result.socket, { _writev: null });
+      const certificateSubject = isTls ? result.subject : undefined;
+      const details = { socket: result.socket, remote, isOnSecurePort, isTls, certificateSubject };
+      this.addConnection(address, details);
+    };
+    this.acceptor.accept(socket, onResult, !isOnSecurePort);
+  }
+
+  private countPlain(address: string): void {
+    if (this.acceptor === undefined) return;
+    this.stats[isLoopback(address) ? 'plainLocal' : 'plainRemote'] += 1;
+  }
+
+  private dropHandshake(address: string, remote: string, { cause, reason }: Refusal): void {
+    this.release(address);
+    if (cause === 'closed') return;
+    this.stats[cause === 'limit' ? 'excessHandshakes' : 'failedHandshakes'] += 1;
+    const attempt = {
+      cause: cause === 'limit' ? 'clientLimit' : 'clientTls',
+      address,
+      reason,
+    } as const;
+    const log = countRefusal(this.options.log, attempt);
+    this.warn(`${address} ${reason.replace(/\d+/g, '#')}`, remote, reason, log);
+  }
+
+  private addConnection(address: string, details: ConnectionDetails): void {
+    this.lastId += 1;
+    const id = this.lastId;
+    const connection = new ClientConnection({
+      ...this.options,
+      ...details,
+      id,
+      stats: new ConnectionStats((this.options.wallClockMs ?? Date.now)()),
+      portStats: this.stats,
+      words: this.options.fourLetterWords,
+      portBacklog: this.portBacklog,
+      readScheduler: this.readScheduler,
+      handlers: this.connectionHandlers,
+      timers: this.timers,
+    });
+    details.socket.on('close', () => this.removeConnection(connection, address));
+    this.open.set(id, connection);
+    this.options.handlers.onOpen?.(connection);
+  }
+
+  /** The reason why a connection from this address would be refused, or null. */
+  refusalReason(address: string): string | null {
+    const { maxClientCnxns, maxCnxns, openFilesForClients } = this.options;
+    const count = this.open.size + this.handshakeCount;
+    if (openFilesForClients !== undefined && count >= openFilesForClients) {
+      return `the open file limit (ulimit -n) allows only ${openFilesForClients} clients`;
+    }
+    if (maxCnxns > 0 && count >= maxCnxns) {
+      return `the server already has ${maxCnxns} connections; raise maxCnxns`;
+    }
+    if (maxClientCnxns > 0 && (this.countByAddress.get(address) ?? 0) >= maxClientCnxns) {
+      return `this address already has ${maxClientCnxns} connections; raise maxClientCnxns`;
+    }
+    return null;
+  }
+
+  private removeConnection({ id, closeCause }: ClientConnection, address: string): void {
+    this.open.delete(id);
+    this.stats.closeCounts[closeCause] += 1;
+    this.release(address);
+  }
+
+  private release(address: string): void {
+    const remaining = (this.countByAddress.get(address) ?? 1) - 1;
+    if (remaining > 0) this.countByAddress.set(address, remaining);
+    else this.countByAddress.delete(address);
+  }
+
+  private warn(kind: string, remote: string, reason: string, log = this.options.log): void {
+    this.logLimiter.warn(log, kind, `closed the connection from ${remote}: ${reason}`);
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * Reads the directories from a ZooKeeper or Picket zoo.cfg. All other keys are ignored, so this
+ * also works on a file that a server would reject.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { ConfigError, WHOLE_FILE_KEY } from '../../common/config/config-error.ts';
+import { parseProperties } from '../../common/config/properties.ts';
+import { decodeText } from '../../common/config/text-file.ts';
+import { explainDirectoryError } from '../log/errors.ts';
+import type { DataDirs } from '../log/layout.ts';
+
+/** A larger file is not a configuration; it may be a log. */
+const CONFIG_BYTES_MAX = 1024 * 1024;
+
+/** The directories as written in the file. */
+export interface ConfiguredDirectories {
+  readonly dataDir: string;
+  readonly dataLogDir: string | undefined;
+}
+
+export function isFile(name: string): boolean {
+  try {
+    return fs.statSync(name, { throwIfNoEntry: false })?.isFile() === true;
+  } catch (error) {
+    throw explainDirectoryError(error, name);
+  }
+}
+
+/** Throws ConfigError when the file sets no dataDir. */
+export function readConfiguredDirectories(file: string): ConfiguredDirectories {
+  const values = readProperties(file);
+  const dataDir = values.get('dataDir') ?? '';
+  if (dataDir !== '') return { dataDir, dataLogDir: values.get('dataLogDir') || undefined };
+  const message = "is not set; specify the server's zoo.cfg or its data directory";
+  throw new ConfigError([{ ...WHOLE_FILE, file, key: 'dataDir', message }]);
+}
+
+/** Whether `location` is an ensemble's zoo.cfg, as opposed to a standalone one or a directory. */
+export function listsServers(location: string): boolean {
+  const keys = isFile(location) ? [...readProperties(location).keys()] : [];
+  const servers = keys.filter((key) => key.startsWith('server.'));
+  return servers.length > 1 || keys.includes('dynamicConfigFile');
+}
+
+function readProperties(file: string): Map<string, string> {
+  if (fs.statSync(file).size > CONFIG_BYTES_MAX) return new Map();
+  const { entries } = parseProperties(decodeText(fs.readFileSync(file)).text);
+  return new Map(entries.map(({ key, value }) => [key, value]));
+}
+
+/** Location of a problem that concerns the whole file. */
+const WHOLE_FILE = { line: undefined, key: WHOLE_FILE_KEY, value: undefined };
+
+/** Resolves the directories of a server or an export target from a zoo.cfg or a dataDir. */
+export function resolvePicketDirectories(location: string, logDir: string | undefined): DataDirs {
+  const isConfig = isFile(location);
+  // Reject a missing .cfg file, or the data would be written to a new directory with that name.
+  if (!isConfig && location.endsWith('.cfg') && !fs.existsSync(location)) {
+    const message = 'does not exist; specify an existing zoo.cfg or a directory';
+    throw new ConfigError([{ ...WHOLE_FILE, file: location, message }]);
+  }
+  const configured = isConfig
+    ? readConfiguredDirectories(location)
+    : { dataDir: location, dataLogDir: undefined };
+  const dataDir = path.resolve(configured.dataDir);
+  return { dataDir, dataLogDir: path.resolve(logDir ?? configured.dataLogDir ?? dataDir) };
+}

@@ -1,0 +1,351 @@
+/**
+ * `picket restore BACKUP`: verifies and shows a backup, then makes it the data of this board's
+ * stopped server. The previous data is kept, as with `picket set-aside`.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { offersClientTls } from '../../../common/config/keys/secure-port-keys.ts';
+import { loadConfigFile, readConfig, readConfigText } from '../../../common/config/load-config.ts';
+import { isMembershipKey } from '../../../common/config/membership.ts';
+import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { playbookCommand } from '../../../common/config/remedies.ts';
+import { decodeText, readFileBytes, readTextIfExists } from '../../../common/config/text-file.ts';
+import { picket } from '../../../common/formats/command-text.ts';
+import { shellQuote } from '../../../common/formats/shell-quote.ts';
+import { printableLines } from '../../../core/printable.ts';
+import { errorCode } from '../../../core/system-error.ts';
+import type { DataTree } from '../../../core/tree/data-tree.ts';
+import { CONFIG_PATH } from '../../../core/tree/special-znodes.ts';
+import { isEnsembleIdText } from '../../../core/zab/identity.ts';
+import { parseConfiguration } from '../../../core/zab/membership/parse-membership.ts';
+import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import {
+  type BackupSummary,
+  isBackupFile,
+  isInDataDirectory,
+  restoreBackup,
+  verifyBackup,
+} from '../../../storage/apache/backup-file.ts';
+import { NotApacheDataError } from '../../../storage/apache/errors.ts';
+import { makeDirectory } from '../../../storage/log/data-dir.ts';
+import { StorageError } from '../../../storage/log/errors.ts';
+import { MY_ID_FILE_NAME } from '../../../storage/log/layout.ts';
+import { OsDisk } from '../../../storage/log/os-disk.ts';
+import { replaceFileSync } from '../../../storage/log/replace-file.ts';
+import { isFile } from '../../../storage/offline/config-directories.ts';
+import { readFormerData } from '../../../storage/offline/former-data.ts';
+import {
+  predictStart,
+  predictStartAfter,
+  readLocalState,
+} from '../../../storage/offline/start-prediction.ts';
+import { otherVoters } from '../../../storage/replica/start-decision.ts';
+import { isWritable, setLines, writeEdit } from '../../management/board/config-editor.ts';
+import {
+  describeHold,
+  lockHoldMs,
+  refuseEarlierCommand,
+  startOwnServer,
+  stopOwnServer,
+  whileLocked,
+} from '../../management/board/managed-server.ts';
+import { describeReplacement, refuseMemberAddress } from '../../management/board/new-card.ts';
+import { askYesOrNo } from '../../management/command/ask.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import type { Progress } from '../../management/command/progress.ts';
+import { warn } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { explainDenial } from '../common/sudo-advice.ts';
+import { locateKnownMembers } from '../recover/survey.ts';
+import { describeReconfiguration } from '../storage/import-command.ts';
+import { listBackups } from './backup-names.ts';
+import { describeBackup } from './backup-text.ts';
+import { type ManagedOptions, ManagedRestore } from './managed-restore.ts';
+import { checkDirectories, checkTarget, replaceData } from './restore-target.ts';
+import { endSessions, longestSessionMs, planRestoredState } from './restored-state.ts';
+
+export interface RestoreOptions extends ManagedOptions {
+  readonly config: string;
+  readonly sid?: number;
+  readonly manageServices?: boolean;
+  readonly join?: string;
+  readonly forgetMembers?: boolean;
+  readonly newEnsemble: boolean;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
+const NAME_A_BACKUP = `Name a backup file. To convert ZooKeeper's data, use ${picket('import')}`;
+
+const NO_FORMER_DATA = `
+This board has no data from after the backup. If the ensemble has been restored or recovered since
+then, repeat this command with --min-epoch: see docs/operate/backup.md, "Fencing tokens".`;
+
+export function runRestore(source: string | undefined, options: RestoreOptions): Promise<number> {
+  return runTool('restore', async (progress) => {
+    if (options.join !== undefined) return await joinRestore(options.join, source, options);
+    if (source === undefined) throw invocationError('the backup is missing', NAME_A_BACKUP);
+    requireReadable(source);
+    if (fs.statSync(source).isDirectory()) {
+      await showLastBackups(source, progress);
+      if (options.dryRun) return ExitCode.ok;
+      // The operator must choose, because the newest backup may have been taken after the ensemble
+      // lost its data and started with an empty tree.
+      throw invocationError(`${source} is a directory`, 'Name one backup, the same on every board');
+    }
+    const { backup, members } = await verifyAndShow(source, progress);
+    if (options.dryRun) return ExitCode.ok;
+    const edit = options.forgetMembers ? planWithoutMembers(options.config) : undefined;
+    const config = loadOwnConfig(options, edit?.bytes);
+    if (await wouldServeAlone(config, options))
+      await refuseMemberAddress(config, [...members, ...(edit?.former ?? [])], backup.ensembleId);
+    const load = () => loadTree(source, config, progress);
+    const { manageServices } = options;
+    if (manageServices) checkDirectories(config);
+    if (manageServices && config.mode !== 'standalone') {
+      const restore = await ManagedRestore.create(config, options);
+      restore.checkSource();
+      if (!options.yes) await confirm('Stop the ensemble, and replace its data with this backup?');
+      writeMissingId(config);
+      await restore.fromBackup(backup, load);
+      return ExitCode.ok;
+    }
+    if (!manageServices) for (const warning of await checkTarget(config)) warn(warning);
+    if (!options.newEnsemble) refuseJoinedBoard(config);
+    predictStartAfter(config, 'restored', options.newEnsemble);
+    const { sid, dataDir } = config;
+    if (!options.yes)
+      await confirm(
+        `Restore it as the data of server ${sid}, and set aside any data in ${dataDir}?`,
+      );
+    if (manageServices) await stopOwnServer(config);
+    const tree = await load();
+    if (manageServices) {
+      const holdMs = lockHoldMs(config, longestSessionMs(config, tree));
+      print(describeHold(holdMs));
+      await whileLocked(config, () => delay(holdMs));
+    }
+    const former = readFormerData(config);
+    const state = planRestoredState(config, backup, former, options.minEpoch);
+    const next = describeNextSteps(config, tree);
+    endSessions(tree);
+    if (edit !== undefined) {
+      writeEdit(edit);
+      print(`removed   the former members from ${edit.file}`);
+    }
+    await replaceData(config, tree, state, print);
+    print(`restored  ${config.dataDir}, for server ${config.sid}; read back and compared`);
+    if (backup.sessions > 0)
+      print(`sessions  ended; without their ephemeral znodes, the digest is ${tree.digest.text}`);
+    print(`epoch     ${state.acceptedEpoch + 1} or higher for new writes`);
+    if (former.epoch < backup.epoch && options.minEpoch === undefined) print(NO_FORMER_DATA);
+    if (manageServices) await startOwnServer(config);
+    else print(['', ...next, ...(edit ? [] : describeReconfiguration(tree))].join('\n'));
+    return ExitCode.ok;
+  });
+}
+
+/** The lines are deleted, not commented out, so that joining boards get the same ids again. */
+function planWithoutMembers(file: string) {
+  const denial = explainDenial(file, false);
+  if (denial !== undefined) throw new CommandError(denial);
+  const { config, settings } = readConfig(readConfigText(file), { file });
+  const refuse = (problem: string) => new CommandError(`--forget-members: ${problem}`);
+  if (config.installation === 'ansible')
+    throw refuse(`the playbooks manage this board; use ${playbookCommand('restore')}`);
+  if (config.dynamicConfigFile !== undefined)
+    throw refuse(`first remove dynamicConfigFile from ${file}`);
+  if (!isWritable({ file })) throw refuse(`cannot change ${file}; run this command with sudo`);
+  // The other members may only be switched off, and would then serve beside this one.
+  if (otherVoters(config, readLocalState(config)).length > 0)
+    throw refuse("this board still has its ensemble's data; use --manage-services instead");
+  const memberKeys = Array.from(settings.entries(), ([key]) => key).filter(isMembershipKey);
+  const keys = [...memberKeys, 'picket.voters', 'standaloneEnabled'];
+  const bytes = setLines(readFileBytes(file), Object.fromEntries(keys.map((key) => [key, null])));
+  return { file, bytes, former: config.servers };
+}
+
+/** With --manage-services, a member that has lost its data takes the backup's members. */
+async function wouldServeAlone(config: PeerConfig, options: RestoreOptions): Promise<boolean> {
+  if (config.mode === 'standalone') return true;
+  if (config.servers.length > 1) return false;
+  const { servers } = await locateKnownMembers(config);
+  return servers.length === 1 && !(options.manageServices && 'reason' in predictStart(config));
+}
+
+async function joinRestore(
+  id: string,
+  source: string | undefined,
+  options: RestoreOptions,
+): Promise<number> {
+  const remedy = 'Use the command that picket restore --manage-services has printed';
+  if (source !== undefined || !options.manageServices || !isEnsembleIdText(id))
+    throw invocationError(
+      '--join takes an ensemble id and --manage-services, and no backup',
+      remedy,
+    );
+  const config = loadOwnConfig(options);
+  if (config.mode === 'standalone')
+    throw CommandError.multiline(
+      [
+        'this board is not a member of an ensemble, so finish the restore without it first.',
+        ...describeReplacement(config),
+      ].join('\n'),
+    );
+  checkDirectories(config);
+  const restore = await ManagedRestore.create(config, options);
+  if (!options.yes) await confirm(`Stop server ${config.sid}, and replace its data?`);
+  writeMissingId(config);
+  await restore.join(id);
+  return ExitCode.ok;
+}
+
+/** With --sid, `myid` may be missing. */
+function writeMissingId({ dataDir, sid }: PeerConfig): void {
+  const file = path.join(dataDir, MY_ID_FILE_NAME);
+  makeDirectory(new OsDisk(), dataDir);
+  if (!fs.existsSync(file)) replaceFileSync(new OsDisk(), file, `${sid}\n`);
+}
+
+async function loadTree(file: string, config: PeerConfig, progress: Progress): Promise<DataTree> {
+  const { tree, warnings } = await restoreBackup(
+    file,
+    { mustMatchDigests: true, onProgress: (_file, fraction) => progress.show('loading', fraction) },
+    listConfiguredSchemes(config),
+  );
+  progress.clear();
+  for (const warning of warnings) warn(warning);
+  return tree;
+}
+
+/** Each restored server takes its members from its own file, and joins leave the files unequal. */
+function refuseJoinedBoard({ file, servers }: PeerConfig): void {
+  if (servers.length < 2 || !/^# Added by picket (init|invite|join)\b/m.test(readConfigText(file)))
+    return;
+  throw invocationError(
+    "after picket join, the boards' server lines can differ, so a restore could split the ensemble",
+    'Nothing was changed. Add --manage-services, which keeps the members. Or give all boards the ' +
+      'same lines, and pass --new-ensemble. If no board has its data any more, add ' +
+      '--forget-members: see docs/operate/backup.md, "When all cards are lost"',
+  );
+}
+
+function listConfiguredSchemes(config: PeerConfig): string[] {
+  return [
+    ...(config.sasl.jaasFile === undefined ? [] : ['sasl']),
+    ...(offersClientTls(config) ? ['x509'] : []),
+    ...((config.digestAlgorithm ?? 'sha1') === 'sha1' ? [] : ['digest']),
+  ];
+}
+
+function describeNextSteps(config: PeerConfig, tree: DataTree): string[] {
+  const timeoutMs = longestSessionMs(config, tree);
+  return [
+    'Clients may still believe that they hold locks. Stop the clients, or wait until all servers',
+    `have been down for ${Math.ceil(timeoutMs / 1000)} s, the longest session timeout.`,
+    config.mode === 'standalone'
+      ? `Then start the server, or make it an ensemble with ${picket('init')}.`
+      : 'Restore the same file on every other board before you start any server.',
+  ];
+}
+
+function print(text: string): void {
+  process.stdout.write(`${printableLines(text)}\n`);
+}
+
+function invocationError(problem: string, remedy: string): CommandError {
+  return new CommandError(problem, ExitCode.invalidInvocation, remedy);
+}
+
+function requireReadable(file: string): void {
+  try {
+    fs.accessSync(file, fs.constants.R_OK);
+  } catch (error) {
+    if (errorCode(error) === 'EACCES')
+      throw new CommandError(`permission denied for ${file}`, ExitCode.denied, 'Use sudo');
+    if (!['ENOENT', 'ENOTDIR'].includes(errorCode(error))) throw error;
+    throw invocationError(`${file} does not exist`, 'Name a backup file by its full name');
+  }
+}
+
+async function verifyAndShow(
+  file: string,
+  progress: Progress,
+): Promise<{ backup: BackupSummary; members: readonly ServerSpec[] }> {
+  requireReadable(file);
+  if (!isBackup(file)) throw invocationError(`${file} is not a backup`, NAME_A_BACKUP);
+  if (isInDataDirectory(file))
+    throw invocationError(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
+  let text = '';
+  let isEmpty = true;
+  const onProgress = (fraction: number): void => progress.show('verifying', fraction);
+  const backup = await verifyBackup(file, onProgress, (node) => {
+    if (node.path === CONFIG_PATH) text = Buffer.from(node.data ?? []).toString();
+    isEmpty &&= /^\/?$|^\/zookeeper(\/|$)/.test(node.path);
+  });
+  progress.clear();
+  process.stdout.write(describeBackup(file, backup));
+  if (isEmpty) warn(`${file} is empty: it has no znodes outside /zookeeper`);
+  return { backup, members: parseConfiguration(text)?.servers ?? [] };
+}
+
+function isBackup(file: string): boolean {
+  try {
+    return isFile(file) && isBackupFile(file);
+  } catch (error) {
+    if (!(error instanceof NotApacheDataError && file.endsWith('.tar.gz'))) throw error;
+    const command = `tar -xOzf ${shellQuote(file)} --wildcards '*/snapshot.*' >tree.backup`;
+    throw invocationError(`${file} is an archive`, `Extract the backup from it: ${command}`);
+  }
+}
+
+async function showLastBackups(directory: string, progress: Progress): Promise<void> {
+  const shownIds = new Set<string | null>();
+  for (const { name, ensembleId } of listBackups(fs.readdirSync(directory))) {
+    if (shownIds.has(ensembleId)) continue;
+    try {
+      await verifyAndShow(path.join(directory, name), progress);
+      print('');
+      shownIds.add(ensembleId);
+    } catch (error) {
+      const isDenied = error instanceof CommandError && error.exitCode === ExitCode.denied;
+      const isKnown = error instanceof StorageError || error instanceof CommandError;
+      if (isDenied || !isKnown) throw error;
+      warn(error.problem);
+    }
+  }
+  if (shownIds.size > 0) return;
+  throw invocationError(`${directory} has no intact backup named picket-*.backup`, NAME_A_BACKUP);
+}
+
+/** On a new disk, --sid stands in for the missing `myid`. `planned` stands in for zoo.cfg. */
+function loadOwnConfig({ config: file, sid }: RestoreOptions, planned?: Buffer): PeerConfig {
+  const denial = explainDenial(file, false);
+  if (denial !== undefined) throw new CommandError(denial);
+  const readText = (name: string): string | undefined => {
+    const text = planned && name === file ? decodeText(planned).text : readTextIfExists(name);
+    if (text !== undefined || sid === undefined || path.basename(name) !== MY_ID_FILE_NAME)
+      return text;
+    warn(`${name} is missing; assuming that it contains ${sid}, as given with --sid`);
+    return String(sid);
+  };
+  const { config } = loadConfigFile(file, { readText });
+  refuseEarlierCommand(config);
+  if (sid === undefined || sid === config.sid) return config;
+  const idFile = path.join(config.dataDir, MY_ID_FILE_NAME);
+  const problem = `${idFile} contains ${config.sid}, not ${sid}`;
+  throw invocationError(problem, 'Correct it, or omit --sid');
+}
+
+async function confirm(question: string): Promise<void> {
+  if (!process.stdin.isTTY)
+    throw invocationError(
+      'nothing was changed',
+      'To restore this backup without a terminal, pass --yes',
+    );
+  if (await askYesOrNo(question)) return;
+  throw invocationError('the restore was not confirmed', 'Nothing was changed');
+}

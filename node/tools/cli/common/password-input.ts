@@ -1,0 +1,54 @@
+/** Reads a password from a file, standard input or a prompt: never from an argument. */
+import fs from 'node:fs';
+import process from 'node:process';
+import readline from 'node:readline';
+import { Writable } from 'node:stream';
+import { decodeText, readTextFile, TextFileError } from '../../../common/config/text-file.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+
+const INPUT_BYTES_MAX = 4096;
+
+/** `file` is the value of `option`, and `-` is standard input. Throws CommandError. */
+export async function readPassword(option: string, file: string, prompt: string): Promise<string> {
+  const password = (await readText(option, file, prompt)).trim();
+  if (password === '') throw new CommandError(`${option}: the password is empty`);
+  if (/[\r\n]/.test(password)) throw new CommandError(`${option}: the password must be one line`);
+  return password;
+}
+
+async function readText(option: string, file: string, prompt: string): Promise<string> {
+  if (file === '-') return process.stdin.isTTY ? await ask(prompt) : await readInput(option);
+  // Do not repeat the name: it may be the password.
+  if (!fs.existsSync(file))
+    throw new CommandError(
+      `${option}: there is no such file; give a file, or - for standard input`,
+    );
+  try {
+    return readTextFile(file, INPUT_BYTES_MAX).text;
+  } catch (error) {
+    throw error instanceof TextFileError ? new CommandError(`${option}: ${error.message}`) : error;
+  }
+}
+
+async function readInput(option: string): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of process.stdin) {
+    bytes = Buffer.concat([bytes, chunk]);
+    if (bytes.length > INPUT_BYTES_MAX)
+      throw new CommandError(`${option}: the password is longer than ${INPUT_BYTES_MAX} bytes`);
+  }
+  return decodeText(bytes).text;
+}
+
+function ask(prompt: string): Promise<string> {
+  const output = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const terminal = readline.createInterface({ input: process.stdin, output, terminal: true });
+  process.stderr.write(prompt);
+  return new Promise<string>((resolve) => {
+    terminal.once('line', resolve).once('close', () => resolve(''));
+    terminal.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
+  }).finally(() => {
+    terminal.close();
+    process.stderr.write('\n');
+  });
+}

@@ -1,0 +1,92 @@
+/** Turns doctor's survey into the reports from which `findProblems` judges the ensemble. */
+import { sendFourLetterWord } from '../../../client/session/four-letter-word.ts';
+import { sharedSettings } from '../../../common/config/config-text.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
+import type { Reports } from '../../../server/ensemble/health/reports.ts';
+import {
+  findOutsiders,
+  type Profile,
+  withoutRefusalsBy,
+} from '../../../server/ensemble/outsiders.ts';
+import { softwareOf } from '../../../server/ensemble/query-server.ts';
+import { OsDisk } from '../../../storage/log/os-disk.ts';
+import { findVolatileData } from '../../../storage/log/volatile-data.ts';
+import { peekEnsembleId } from '../../../storage/replica/ensemble-file.ts';
+import type { LocalServer } from '../../management/board/local-server.ts';
+import {
+  boardOf,
+  hasResponded,
+  indexViews,
+  QUERY_TIMEOUT_MS,
+  type Survey,
+  viewOf,
+} from '../../management/members/survey.ts';
+import { packageVersion } from '../../management/package-files.ts';
+
+/** The returned survey lacks the outsiders, so that no check takes their word for a member's. */
+export async function collectReports(
+  local: LocalServer,
+  whole: Survey,
+): Promise<{ reports: Reports; survey: Survey }> {
+  const { config, isRunning } = local;
+  const own = ownProfile(local, whole);
+  const responders = whole.members.flatMap(({ sid, host, contact }) => {
+    const view = viewOf(contact);
+    return view ? { sid, host, view } : [];
+  });
+  const outsiders = own ? findOutsiders(own, responders, config) : [];
+  const tree = isRunning ? await queryOlderTree(whole) : undefined;
+  const views = [...whole.views.values()]
+    .filter((view) => !outsiders.some((it) => it.view === view))
+    .map((view) => (tree && view === viewOf(whole.own) ? { ...view, tree } : view))
+    .map((view) => withoutRefusalsBy(outsiders, view));
+  const members = whole.members.filter(({ sid }) => !outsiders.some((it) => it.sid === sid));
+  const survey = { ...whole, members, ...indexViews(views) };
+  const sids = new Set([...survey.views.keys(), ...members.map(({ sid }) => sid)]);
+  // `picket check` covers this board's files, unless the server sees other mounts.
+  const isVolatile = findVolatileData(config).length > 0;
+  const checked = { certificates: [], ...(isVolatile && { volatileStorage: '' }) };
+  const boards = [...sids]
+    .flatMap((sid) => boardOf(survey, sid) ?? [])
+    .map((board) => (board.sid === local.sid ? { ...board, ...checked } : board));
+  const mayRun = (sid: number): boolean => {
+    const { ports, contact, isLookupUnfinished } = members.find((it) => it.sid === sid) ?? {};
+    const isReachable =
+      survey.views.has(sid) || ports?.election === 'open' || hasResponded(contact);
+    return sid === local.sid || isReachable || isLookupUnfinished === true;
+  };
+  const software = new Map(local.sid === null ? [] : [[local.sid, `Picket ${packageVersion()}`]]);
+  for (const { sid, contact } of members) {
+    const name = softwareOf(contact?.response);
+    if (name && (isRunning || sid !== local.sid)) software.set(sid, name);
+  }
+  const reports = {
+    ...{ own, site: config, views, boards, outsiders, software },
+    missingSids: views.flatMap((it) => it.boards.map(({ sid }) => sid)).filter((it) => !mayRun(it)),
+    bridges: views.flatMap(({ askedSid: sid, mqtt }) => (mqtt ? { sid, ...mqtt } : [])),
+    leaderSid: survey.leaderView?.leaderSid ?? null,
+    nowMs: Date.now(),
+  };
+  return { reports, survey };
+}
+
+function ownProfile({ config, sid }: LocalServer, { views }: Survey): Profile | undefined {
+  if (sid === null) return undefined;
+  const view = views.get(sid);
+  const ensembleId = attempt(() => peekEnsembleId(new OsDisk(), config));
+  const version = config.configVersion.toString(16);
+  return {
+    askedSid: sid,
+    settings: sharedSettings(config),
+    ...(ensembleId && { ensembleId }),
+    ...(view ?? { reconfigured: { version, matchesFile: true, isMember: true } }),
+  };
+}
+
+/** Up to 0.5.0, only `room` reports the tree's size. */
+async function queryOlderTree({ own }: Survey): Promise<Reports['views'][number]['tree']> {
+  if (own?.response.kind !== 'boards' || own.response.boards.tree) return undefined;
+  const text = await sendFourLetterWord('room', { ...own.endpoint, timeoutMs: QUERY_TIMEOUT_MS });
+  const match = /^tree_bytes\t(\d+)\ntree_bytes_max\t(\d+)$/m.exec(text);
+  return match ? { bytes: Number(match[1]), bytesMax: Number(match[2]) } : undefined;
+}

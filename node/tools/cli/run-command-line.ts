@@ -1,0 +1,24 @@
+/** Parses the arguments of `picket`, runs the subcommand and sets the exit code. */
+import process from 'node:process';
+import { CommanderError } from 'commander';
+import { setInvocation } from '../../common/formats/command-text.ts';
+import { ExitCode } from '../../server/runtime/exit-codes.ts';
+import { picketInvocation } from '../management/command/invocation.ts';
+import { createProgram } from './command-line.ts';
+import { normalizeArguments } from './pasted-options.ts';
+
+export async function runCommandLine(words: readonly string[]): Promise<void> {
+  try {
+    const invocation = picketInvocation();
+    setInvocation(invocation, 'SUDO_USER' in process.env);
+    const program = createProgram(invocation, (exitCode) => {
+      process.exitCode = exitCode;
+    });
+    await program.parseAsync(normalizeArguments(program, words), { from: 'user' });
+  } catch (error) {
+    // Commander has already printed the error. `--help` and `--version` also throw, with code 0.
+    if (!(error instanceof CommanderError)) throw error;
+    // Commander's exit code for a usage error is 1, unless the subcommand has chosen another.
+    process.exitCode = error.exitCode === 1 ? ExitCode.invalidInvocation : error.exitCode;
+  }
+}

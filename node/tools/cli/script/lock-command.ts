@@ -1,0 +1,222 @@
+/** `picket lock` and `picket elect`: run a command while holding a lock or the leadership. */
+
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Client, type Contender, isError, type Lock } from '../../../client/library/index.ts';
+import type { TreeOptions } from '../../../server/net/local/process-tree.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify, runCommand } from '../../management/command/report.ts';
+import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { toClientFailure } from '../../management/connection/failure.ts';
+import { openSession, withSession } from '../../management/connection/session.ts';
+import { type GuardResult, runGuarded } from './guarded-process.ts';
+import { printJson, printRows } from './output.ts';
+import { notFoundHint } from './program-lookup.ts';
+import { exitCodeOf, Signals } from './signals.ts';
+
+const TLS_RETRY_MS = 1000;
+/** Connecting and taking a free lock each take time, however little remains of `--wait`. */
+const STEP_MS_MIN = 1000;
+
+interface ContenderOptions extends ConnectionOptions, Required<TreeOptions> {
+  readonly id?: string;
+  /** In milliseconds. */
+  readonly sessionTimeout: number;
+  readonly foreground: boolean;
+  readonly containerAncestors: boolean;
+  /** How long to look for a server. Default: the session timeout. */
+  readonly connectMs?: number | undefined;
+}
+
+export interface LockOptions extends ContenderOptions {
+  readonly shared: boolean;
+  readonly nonblock: boolean;
+  /** In milliseconds. */
+  readonly wait?: number;
+  readonly conflictExitCode: number;
+}
+
+export interface ElectOptions extends ContenderOptions {
+  readonly leader: boolean;
+  readonly listen: boolean;
+  readonly json: boolean;
+}
+
+/** Each election costs writes, so a command that keeps exiting is restarted with a backoff. */
+const RESTART_MS_MIN = 1000;
+const RESTART_MS_MAX = 30_000;
+const CANNOT_RUN: readonly number[] = [ExitCode.commandNotExecutable, ExitCode.commandNotFound];
+
+export function runLock(
+  path: string,
+  command: readonly string[],
+  options: LockOptions,
+): Promise<number> {
+  const { id, shared, nonblock, wait, containerAncestors } = options;
+  const ifAvailable = nonblock || wait === 0;
+  const waitMs = ifAvailable ? undefined : wait;
+  const connectMs = waitMs && Math.max(waitMs, STEP_MS_MIN);
+  const startMs = performance.now();
+  const contender = { ...options, connectMs };
+  return contend('lock', path, command, contender, async ({ client, signals, run }) => {
+    const elapsedMs = Math.floor(performance.now() - startMs);
+    const lockOptions = {
+      id,
+      containerAncestors,
+      mode: shared ? 'shared' : 'exclusive',
+      ifAvailable,
+      timeoutMs: waitMs && Math.max(waitMs - elapsedMs, Math.min(waitMs, STEP_MS_MIN)),
+      signal: signals.interrupted,
+    } as const;
+    try {
+      // If the release fails, closing the session releases the lock.
+      const { exitCode, isLost } = await hold((work) => client.lock(path, lockOptions, work), run);
+      return isLost ? ExitCode.lockLost : exitCode;
+    } catch (error) {
+      const isBusy = ifAvailable
+        ? isError(error, 'NotAvailable')
+        : wait !== undefined && isError(error, 'Timeout') && client.state === 'connected';
+      // Print nothing, like flock(1), or cron would send mail whenever another board ran the job.
+      if (isBusy) return options.conflictExitCode;
+      throw error;
+    }
+  });
+}
+
+export function runElect(
+  path: string,
+  command: readonly string[],
+  options: ElectOptions,
+): Promise<number> {
+  return contend('elect', path, command, options, async ({ client, signals, run }) => {
+    const signal = signals.interrupted;
+    const leadOptions = { id: options.id, containerAncestors: options.containerAncestors, signal };
+    for (let restartMs = RESTART_MS_MIN; ; ) {
+      let startedMs = 0;
+      const { exitCode, isLost, releaseError } = await hold(
+        (work) => client.lead(path, leadOptions, work),
+        (term) => {
+          notify('elect', `leading ${path} with token ${term.token}`);
+          startedMs = performance.now();
+          return run(term);
+        },
+      );
+      if (signals.stopSignal !== undefined) return isLost ? ExitCode.lockLost : exitCode;
+      if (!isLost && CANNOT_RUN.includes(exitCode)) return exitCode;
+      if (releaseError !== undefined) throw releaseError;
+      if (isLost) continue;
+      if (performance.now() - startedMs > RESTART_MS_MAX) restartMs = RESTART_MS_MIN;
+      const next = `rejoining the election in ${restartMs / 1000} s`;
+      notify('elect', `the command exited with code ${exitCode}; ${next}`);
+      await delay(restartMs, undefined, { signal });
+      restartMs = Math.min(2 * restartMs, RESTART_MS_MAX);
+    }
+  });
+}
+
+export function runShowLeader(path: string, options: ElectOptions): Promise<number> {
+  const print = (leader: Contender | null): Promise<void> =>
+    options.json ? printJson(leader) : printRows([[leader?.id ?? '']]);
+  const session = { ...options, timeout: options.sessionTimeout };
+  return withSession('elect', path, session, async (client) => {
+    await client.sync();
+    for await (const leader of client.watchLeader(path)) {
+      if (options.leader && leader === null) {
+        throw new CommandError(`${path} has no leader`, ExitCode.noZnode);
+      }
+      await print(leader);
+      if (options.leader) break;
+    }
+  });
+}
+
+interface Contention {
+  readonly client: Client;
+  readonly signals: Signals;
+  run(lock: Lock): Promise<GuardResult>;
+}
+
+/** Runs the command in a callback, for which the library keeps a lost lock's znode to the end. */
+async function hold(
+  acquire: (work: Contention['run']) => Promise<GuardResult>,
+  run: Contention['run'],
+): Promise<GuardResult & { releaseError?: unknown }> {
+  let running: Promise<GuardResult> | undefined;
+  try {
+    return await acquire((lock) => {
+      running = run(lock);
+      return running;
+    });
+  } catch (error) {
+    if (running === undefined) throw error;
+    return { ...(await running), releaseError: isError(error, 'LockLost') ? undefined : error };
+  }
+}
+
+async function contend(
+  name: 'lock' | 'elect',
+  path: string,
+  command: readonly string[],
+  options: ContenderOptions,
+  work: (contention: Contention) => Promise<number>,
+): Promise<number> {
+  if (process.platform === 'win32') {
+    notify(name, 'Windows has no process groups to stop the command with; use WSL or the library');
+    return ExitCode.wrapperFailed;
+  }
+  const signals = new Signals(options.ignoreHangup);
+  const connectAndWork = async (): Promise<number> => {
+    let client: Client | undefined;
+    try {
+      client = await connectContender(name, path, options, signals.interrupted);
+      const connected = client;
+      const run = async (lock: Lock): Promise<GuardResult> => {
+        const { sessionTimeoutMs } = connected;
+        const isForeground = options.foreground;
+        const stopsAfterFailure = name === 'elect';
+        const guard = { name, command, lock, sessionTimeoutMs, isForeground, signals };
+        const result = await runGuarded({ ...guard, tree: options, stopsAfterFailure });
+        const hint = result.exitCode === ExitCode.commandNotFound && notFoundHint(command);
+        if (hint) notify(name, hint);
+        return result;
+      };
+      return await work({ client, signals, run });
+    } catch (error) {
+      if (signals.interrupted.aborted) return exitCodeOf(null, signals.stopSignal);
+      throw error;
+    } finally {
+      await client?.close();
+    }
+  };
+  return signals.reraiseIfInterrupted(
+    await runCommand(
+      name,
+      connectAndWork,
+      (error) => new CommandError(toClientFailure(error).message, ExitCode.wrapperFailed),
+    ),
+  );
+}
+
+/** `elect` keeps trying, because after a power cut it may start before any server. */
+async function connectContender(
+  name: 'lock' | 'elect',
+  path: string,
+  options: ContenderOptions,
+  signal: AbortSignal,
+): Promise<Client> {
+  const timeout = options.connectMs ?? options.sessionTimeout;
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await openSession(name, path, { ...options, timeout }, signal);
+    } catch (error) {
+      const isUnreachable =
+        error instanceof CommandError && error.exitCode === ExitCode.unreachable;
+      // Retry TLS failures too: certificates appear invalid until both ends have set their clocks.
+      const isTls = isError(error, 'TlsFailed');
+      if (name === 'lock' || !(isUnreachable || isTls)) throw error;
+      if (isFirst) notify(name, `still trying: ${error.message}`);
+      if (isTls) await delay(TLS_RETRY_MS, undefined, { signal }).catch(() => undefined);
+    }
+  }
+}

@@ -1,0 +1,167 @@
+/** `picket init`: makes this board an ensemble of one, which other boards can join. */
+import { createHash, randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { boardCommand } from '../../../common/config/remedies.ts';
+import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { picket } from '../../../common/formats/command-text.ts';
+import { isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
+import { storedInForce } from '../../../core/zab/membership/configurations.ts';
+import { NEWCOMER_REMEDY } from '../../../server/runtime/data-advice.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { predictStart, readLocalState } from '../../../storage/offline/start-prediction.ts';
+import { otherVoters } from '../../../storage/replica/start-decision.ts';
+import {
+  chooseAddress,
+  isSameAddress,
+  whileListening,
+  withClientAddress,
+} from '../../management/board/addresses.ts';
+import {
+  type Installation,
+  type LocalBoard,
+  SUPER_DIGEST,
+} from '../../management/board/local-board.ts';
+import { isRunning, startServer, stopServer } from '../../management/board/services.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { print, warn } from '../../management/command/report.ts';
+import {
+  accessEnsemble,
+  awaitOwnServer,
+  summarize,
+} from '../../management/members/ensemble-state.ts';
+import { turnOnBackups } from './daily-backups.ts';
+import { type ChoiceOptions, readChoices } from './init-choices.ts';
+import { type InviteOptions, invite } from './invite-command.ts';
+import { checkDomainOption, requireLiteralValues, runSetup } from './setup-run.ts';
+
+export interface InitOptions extends InviteOptions, ChoiceOptions {
+  readonly address?: string;
+  readonly domain?: string;
+  /** In milliseconds. */
+  readonly wait: number;
+  readonly invite: boolean;
+}
+
+const NEW_ENSEMBLE_NOTE = `This is a new, empty ensemble; ${NEWCOMER_REMEDY}.`;
+const RESET_REMEDY = 'To start over, first run';
+
+export function runInit(options: InitOptions): Promise<number> {
+  return runSetup('init', options.config, async (board) => {
+    checkDomainOption(options.domain);
+    requireLiteralValues(board);
+    const planned = await planInstallation(board, options);
+    const { values, files, lines } = await readChoices(board, options);
+    const installation = { ...planned, values: { ...planned.values, ...values }, files };
+    const edit = await board.prepare(installation);
+    warnAboutLeftovers(board);
+    const hasNewFiles = [...files].some(([file, text]) => readTextIfExists(file) !== text);
+    if (hasNewFiles || edit.addedLines.length + edit.removedKeys.length > 0)
+      await stopServer(board);
+    // Before it is stored, so that an interruption cannot leave a password that nobody knows.
+    if (lines.length > 0) print(...lines);
+    if (!isRunning(board)) board.install(installation, edit);
+    await startServer(board);
+    await awaitOwnServer(board, options.wait);
+    print(
+      `Serving as server ${installation.sid}.`,
+      ...(await summarize(board, await accessEnsemble(board))),
+    );
+    await turnOnBackups(board);
+    const notes = installation.isFounder ? [NEW_ENSEMBLE_NOTE] : [];
+    if (options.invite) await invite(board, options, notes);
+    else for (const note of notes) print(note);
+  });
+}
+
+/** `apt purge` deletes zoo.cfg, but not the secrets. They may also be there on purpose. */
+function warnAboutLeftovers(board: LocalBoard): void {
+  const { config, keyFile, loginFile } = board;
+  const unnamed = [!config.clusterKeyFile && keyFile, !config.superDigest && loginFile];
+  const files = unnamed.filter((it) => it && fs.existsSync(it));
+  if (files.length === 0) return;
+  const problem = `reusing ${files.join(' and ')} from an earlier installation`;
+  const remedy = `run ${boardCommand(board, 'leave --force')} before boards join`;
+  warn(
+    `${problem}, so its boards have access to this ensemble. For new secrets, ${remedy}, ` +
+      'and repeat this command',
+  );
+}
+
+async function planInstallation(
+  board: LocalBoard,
+  options: InitOptions,
+): Promise<Omit<Installation, 'files'>> {
+  const { config, settings } = board.read();
+  const { sid, servers, clientPort, clientPortAddress } = config;
+  const state = readLocalState(config);
+  const stored = storedInForce(config, state.members)?.servers;
+  if ((stored ?? servers).some((it) => it.sid !== sid) || otherVoters(config, state).length > 0) {
+    const [invite, leave] = [boardCommand(board, 'invite'), boardCommand(board, 'leave')];
+    const remedy = `To add boards, run ${invite}. ${RESET_REMEDY} ${leave}`;
+    throw new CommandError('this board is a member of an ensemble', ExitCode.conflict, remedy);
+  }
+  // Boards may have joined that this file does not list.
+  if (servers.length > 0 && (state.isRepairing || 'reason' in predictStart(config))) {
+    const leave = boardCommand(board, 'leave --local');
+    const remedy = `To return to it, use ${picket('join --replace')}. ${RESET_REMEDY} ${leave}`;
+    throw new CommandError(
+      'this board has lost the data of its ensemble',
+      ExitCode.conflict,
+      remedy,
+    );
+  }
+  if (clientPort === 0 && config.secureClientPort === 0)
+    throw new CommandError(`${board.file} has no valid client port; set clientPort=2181`);
+  const address = withClientAddress(
+    await chooseAddress(options.address),
+    clientPort,
+    clientPortAddress,
+  );
+  if (stored?.some((it) => !isSameAddress(it, address))) {
+    const remedy = `Give it with --address, or change it with ${picket('members replace')}`;
+    throw new CommandError(
+      `this server is a member at ${stored[0]?.host}`,
+      ExitCode.conflict,
+      remedy,
+    );
+  }
+  if (!isRunning(board)) await whileListening(address, async () => undefined);
+  const superLogin = board.superLogin ?? `super:${randomSecret()}`;
+  return {
+    sid,
+    servers: stored ?? [{ ...address, sid, role: 'participant' }],
+    values: {
+      initLimit: `${config.initLimitTicks}`,
+      syncLimit: `${config.syncLimitTicks}`,
+      reconfigEnabled: 'true',
+      standaloneEnabled: 'false',
+      quorumListenOnAllIPs: `${!isLoopbackHost(address.host)}`,
+      'db.autocreate': 'false',
+      'picket.cluster.tls': 'require',
+      'picket.repair': settings.text('picket.repair') ?? 'true',
+      'picket.voters': `${config.voters.max || 5}`,
+      [SUPER_DIGEST]: digestOf(board, superLogin),
+    },
+    domain: options.domain,
+    clusterKey: board.clusterKey ?? randomSecret(),
+    superLogin,
+    isFounder:
+      !state.hasVote && !state.hasTransactions && (!board.hasData || state.hasBootstrapMarker),
+  };
+}
+
+function digestOf({ config, loginFile }: LocalBoard, login: string): string {
+  if (config.digestAlgorithm === null)
+    throw new CommandError(
+      'the super user needs digest logins; remove DigestAuthenticationProvider.enabled',
+    );
+  const hash = createHash(config.digestAlgorithm).update(login).digest('base64');
+  const digest = `${login.split(':')[0]}:${hash}`;
+  if (digest === (config.superDigest ?? digest)) return digest;
+  const remedy = `write its USER:PASSWORD into ${loginFile}, or remove ${SUPER_DIGEST}`;
+  throw new CommandError(`${config.file} has a super user already; ${remedy}`);
+}
+
+function randomSecret(): string {
+  return randomBytes(32).toString('hex');
+}

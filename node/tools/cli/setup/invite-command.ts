@@ -1,0 +1,151 @@
+/** `picket invite`: hands the settings and secrets of this ensemble to joining boards, in turn. */
+
+import net from 'node:net';
+import process from 'node:process';
+import { formatHostPort } from '../../../client/session/connect-string.ts';
+import { boardCommand } from '../../../common/config/remedies.ts';
+import { picket } from '../../../common/formats/command-text.ts';
+import type { JsonObject } from '../../../common/formats/json.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
+import { formatAge } from '../../../core/boards/board-format.ts';
+import { errorMessage } from '../../../core/system-error.ts';
+import { isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
+import { findServer } from '../../../core/zab/membership/configuration.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { listenHostOf, listInvitationAddresses } from '../../management/board/addresses.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { notify, print } from '../../management/command/report.ts';
+import { accessEnsemble, summarize } from '../../management/members/ensemble-state.ts';
+import { makeOffer, readSecrets, requireServer, type Secrets, updateMembers } from './admission.ts';
+import { type Channel, listen } from './invitation.ts';
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  INVITATION_PORT,
+  MESSAGE_BYTES_MAX,
+  STEP_TIMEOUT_MS,
+} from './limits.ts';
+import { decodeRequest, type Offer, type Refusal } from './messages.ts';
+import { runSetup } from './setup-run.ts';
+
+export interface InviteOptions {
+  readonly config: string;
+  readonly port: number;
+  /** In milliseconds. */
+  readonly for: number;
+}
+
+const OUTDATED = 'has ended, because this board has left or has other secrets now';
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM'];
+
+export function runInvite(options: InviteOptions): Promise<number> {
+  return runSetup('invite', options.config, (board) => invite(board, options));
+}
+
+/** `notes` follow the invitation, because scripts take the first `picket join` in the output. */
+export async function invite(
+  board: LocalBoard,
+  { port, for: validMs }: InviteOptions,
+  notes: readonly string[] = [],
+): Promise<void> {
+  const secrets = readSecrets(board);
+  // The secret must not outlive a key rotation, or lead into this board's next ensemble.
+  const isOutdated = (): boolean =>
+    !attempt(
+      () => board.clusterKey === secrets.clusterKey && board.superLogin === secrets.superLogin,
+    );
+  await requireServer(board);
+  const report = (error: unknown): void => notify(board.command, errorMessage(error));
+  // Without a quorum, the invitation still runs, to give the joining board the remedy.
+  await updateMembers(board).catch(report);
+  const { config } = board;
+  const { host = '' } = findServer(config, config.sid) ?? {};
+  const otherHosts = config.servers.flatMap((it) => (it.sid === config.sid ? [] : it.host));
+  const addresses = await listInvitationAddresses(host, otherHosts);
+  const [address, ...alternatives] = addresses.map((it) => formatAddress(it, port));
+  let end = (_reason: string): void => undefined;
+  const ended = new Promise<string>((done) => {
+    end = done;
+  });
+  let queue = Promise.resolve();
+  const listener = await listen(
+    { host: listenHostOf(host), port },
+    {
+      onChannel: (channel) => {
+        if (isOutdated()) return end(OUTDATED);
+        queue = queue.then(() =>
+          admit(board, secrets, channel)
+            .catch(report)
+            .finally(() => channel.close()),
+        );
+      },
+      onRefused: report,
+      onTooManyFailures: () => end('has ended after too many wrong secrets'),
+    },
+  );
+  const timer = setTimeout(end, validMs, 'has expired');
+  const stop = (): void => end('has ended');
+  for (const signal of STOP_SIGNALS) process.once(signal, stop);
+  const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
+  const command = picket(`join ${address}/${listener.secret}`, false);
+  print(
+    `On each other board, within ${formatAge(validMs)}:`,
+    board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
+    ...(alternatives.length > 0
+      ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
+      : []),
+    'Anyone with this secret can take over the ensemble, and get all user and broker passwords.',
+    'Press Ctrl-C when all boards have joined.',
+    ...notes,
+  );
+  const reason = await ended;
+  listener.close();
+  clearTimeout(timer);
+  for (const signal of STOP_SIGNALS) process.off(signal, stop);
+  await queue;
+  print(`The invitation ${reason}. To add more boards, run: ${boardCommand(board, 'invite')}`);
+  if (isOutdated()) return;
+  await updateMembers(board);
+  print(...(await summarize(board, await accessEnsemble(board))));
+}
+
+async function admit(board: LocalBoard, secrets: Secrets, channel: Channel): Promise<void> {
+  const message = await channel.receive(HANDSHAKE_TIMEOUT_MS);
+  if (message === null) return;
+  const { host, sid, wasServing } = await respond(board, secrets, channel, message);
+  print(`${host} (${channel.remoteAddress}) has received the secrets.`);
+  for (const expected of ['added', 'joined']) {
+    const { step } = (await channel.receive(STEP_TIMEOUT_MS)) ?? {};
+    if (step !== expected) return print(`${host} has not finished joining; see its output.`);
+    await updateMembers(board);
+  }
+  print(`${host} ${wasServing ? 'was already serving' : 'has joined'} as server ${sid}.`);
+}
+
+async function respond(
+  board: LocalBoard,
+  secrets: Secrets,
+  channel: Channel,
+  message: JsonObject,
+): Promise<{ host: string; sid: number; wasServing: boolean }> {
+  try {
+    const request = decodeRequest(message);
+    const offer: Offer = { ...(await makeOffer(board, request)), ...secrets };
+    if (Buffer.byteLength(JSON.stringify(offer)) > MESSAGE_BYTES_MAX)
+      throw new CommandError(
+        `the settings and users exceed ${MESSAGE_BYTES_MAX / 1024} KiB; remove unused users`,
+        ExitCode.rejected,
+      );
+    channel.send(offer);
+    const { sid, onlineSids } = offer;
+    return { host: request.server.host, sid, wasServing: onlineSids.includes(sid) };
+  } catch (error) {
+    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.rejected;
+    channel.send({ refusal: errorMessage(error), exitCode } satisfies Refusal);
+    throw new CommandError(`refused ${channel.remoteAddress}: ${errorMessage(error)}`);
+  }
+}
+
+function formatAddress(host: string, port: number): string {
+  return port === INVITATION_PORT && !net.isIPv6(host) ? host : formatHostPort({ host, port });
+}

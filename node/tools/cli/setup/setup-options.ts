@@ -1,0 +1,85 @@
+/** Defines `picket init`, `invite`, `join` and `leave`. */
+
+import { type Command, Option } from 'commander';
+import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
+import { durationOption, HOUR_MS } from '../common/duration.ts';
+import { wholeNumber } from '../common/whole-number.ts';
+import type { InitOptions } from './init-command.ts';
+import type { InviteOptions } from './invite-command.ts';
+import type { JoinOptions } from './join-command.ts';
+import type { LeaveOptions } from './leave-command.ts';
+import { INVITATION_PORT } from './limits.ts';
+
+export function addSetupCommands(program: Command, setExitCode: (exitCode: number) => void): void {
+  const define = (name: string, description: string, example = ''): Command =>
+    program
+      .command(name)
+      .description(description)
+      .option('--config <file>', "this board's zoo.cfg", CONFIG_DEFAULT)
+      .addHelpText('after', `\nExample:\n  picket ${name} ${example}`.trimEnd());
+
+  const init = define('init', 'start an ensemble on this board, and invite other boards');
+  addInvitationOptions(addServerOptions(init))
+    .option('--mqtt <url>', 'publish to this MQTT broker, such as mqtt://broker.local')
+    .option('--mqtt-username <name>', 'the login at the broker; asks for its password')
+    .option('--mqtt-password-file <file>', 'read that password from this file; - is standard input')
+    .option('--mqtt-ca-file <file>', "the CA of the broker's certificate, as PEM")
+    .addOption(
+      new Option('--web-ui <mode>', 'read and write open the web UI to the network').choices([
+        'off',
+        'local',
+        'read',
+        'write',
+      ]),
+    )
+    .option('--require-login [name]', 'require logins, and add this first user (default: admin)')
+    .option('--no-invite', 'exit once the server is serving')
+    .action(async (options: InitOptions) => {
+      const { runInit } = await import('./init-command.ts');
+      setExitCode(await runInit(options));
+    });
+
+  addInvitationOptions(define('invite', "let other boards join this board's ensemble")).action(
+    async (options: InviteOptions) => {
+      const { runInvite } = await import('./invite-command.ts');
+      setExitCode(await runInvite(options));
+    },
+  );
+
+  addServerOptions(define('join', 'add this board to an ensemble', '192.168.1.11/SECRET'))
+    .argument('<invitation>', 'HOST[:PORT]/SECRET; without /SECRET, it is read from standard input')
+    .option('--secret-file <file>', 'read the secret from this file')
+    .option('--replace', 'with a new disk: take the id of the offline member of this name', false)
+    .action(async (invitation: string, options: JoinOptions) => {
+      const { runJoin } = await import('./join-command.ts');
+      setExitCode(await runJoin(invitation, options));
+    });
+
+  define('leave', 'remove this board from its ensemble, and set its data aside')
+    .option('--force', 'leave even as the last member, or if no failure is tolerated then', false)
+    .option('--local', 'only reset this board, for example if its ensemble is gone', false)
+    .action(async (options: LeaveOptions) => {
+      const { runLeave } = await import('./leave-command.ts');
+      setExitCode(await runLeave(options));
+    });
+}
+
+function addServerOptions(command: Command): Command {
+  return command
+    .option('--address <host>', 'HOST or HOST:2888:3888 of this board (default: HOSTNAME.local)')
+    .option('--domain <list>', "this board's site, rack or supply, such as site=home,rack=a")
+    .addOption(
+      durationOption('--wait', 'how long the server may take to serve', '2m', 1000, HOUR_MS),
+    );
+}
+
+function addInvitationOptions(command: Command): Command {
+  return command
+    .option(
+      '--port <port>',
+      'the TCP port of the invitation',
+      wholeNumber(1, 65_535),
+      INVITATION_PORT,
+    )
+    .addOption(durationOption('--for', 'how long the invitation is valid', '30m', 1000));
+}

@@ -1,0 +1,80 @@
+/** Reads the ports and credentials with which a command connects to the server on its own board. */
+import fs from 'node:fs';
+import type { HostPort } from '../../../client/session/connect-string.ts';
+import { ConfigError } from '../../../common/config/config-error.ts';
+import { readSasl, type SaslConfig } from '../../../common/config/keys/sasl-keys.ts';
+import { readTls, type TlsConfig } from '../../../common/config/keys/tls-keys.ts';
+import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { Findings, Settings } from '../../../common/config/settings.ts';
+import { readTextFile, TextFileError } from '../../../common/config/text-file.ts';
+import { CommandError } from '../command/command-error.ts';
+
+export interface BoardAccess {
+  readonly file: string;
+  readonly plain: HostPort | undefined;
+  readonly secure: HostPort | undefined;
+  readonly tls: TlsConfig;
+  readonly sasl: SaslConfig;
+}
+
+export function boardAccessOf(config: PeerConfig): BoardAccess {
+  return {
+    file: config.file,
+    plain: localAddress(config.clientPortAddress, config.clientPort),
+    secure: localAddress(config.secureClientPortAddress, config.secureClientPort),
+    tls: config.tls.client,
+    sasl: config.sasl,
+  };
+}
+
+/**
+ * Reads only the keys that a client needs, because other keys may name files that this user cannot
+ * read. Throws CommandError.
+ */
+export async function readBoardAccess(file: string): Promise<BoardAccess> {
+  const settings = readSettings(file);
+  const address = (key: string): HostPort | undefined =>
+    localAddress(settings.text(`${key}Address`), Number(settings.text(key)));
+  const plain = address('clientPort');
+  const mayHavePortInServerLine = [...settings.entries()].some(
+    ([key, { value }]) => key === 'dynamicConfigFile' || (/^server\./.test(key) && /;/.test(value)),
+  );
+  if (plain === undefined && mayHavePortInServerLine) return await loadBoardAccess(file);
+  const secure = address('secureClientPort');
+  return { file, plain, secure, tls: readTls(settings, 'ssl.'), sasl: readSasl(settings) };
+}
+
+/** Undefined unless this user can read the file, and it has a secure port. */
+export async function findSecureBoard(file: string): Promise<BoardAccess | undefined> {
+  try {
+    if (!fs.existsSync(file) || !readSettings(file).text('secureClientPort')) return undefined;
+    return await readBoardAccess(file);
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}
+
+function readSettings(file: string): Settings {
+  try {
+    return new Settings(file, readTextFile(file).text, new Findings());
+  } catch (error) {
+    throw error instanceof TextFileError ? new CommandError(error.message) : error;
+  }
+}
+
+async function loadBoardAccess(file: string): Promise<BoardAccess> {
+  const { loadLocalConfig, PermissionDeniedError } = await import('./own-config.ts');
+  try {
+    return boardAccessOf(loadLocalConfig(file));
+  } catch (error) {
+    const isFileError = error instanceof ConfigError || error instanceof PermissionDeniedError;
+    throw isFileError ? new CommandError(error.message) : error;
+  }
+}
+
+function localAddress(listenHost: string | undefined, port: number): HostPort | undefined {
+  if (!(Number.isInteger(port) && port > 0)) return undefined;
+  const host = listenHost?.replace(/^\[(.*)\]$/, '$1') ?? '';
+  return { host: ['', '0.0.0.0', '::'].includes(host) ? 'localhost' : host, port };
+}

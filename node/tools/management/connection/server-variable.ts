@@ -1,0 +1,25 @@
+/**
+ * Only some commands read PICKET_SERVER. The others keep their default target, on which scripts
+ * rely, and warn if the variable suggests that the user means other servers.
+ */
+import process from 'node:process';
+import { type HostPort, parseConnectString } from '../../../client/session/connect-string.ts';
+import { localNames } from '../../../common/config/local-names.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
+
+/** Returns the warning for a command that connects to `server` because it was given no --server. */
+export function explainIgnoredVariable(server: string, usesPaths: boolean): string | undefined {
+  const { PICKET_SERVER: variable = '' } = process.env;
+  if (variable.trim() === '') return undefined;
+  const named = attempt(() => parseConnectString(variable));
+  const local = ['localhost', '127.0.0.1', '::1', ...localNames()].map((it) => it.toLowerCase());
+  const keyOf = ({ host, port }: HostPort): string =>
+    `${local.includes(host.toLowerCase()) ? 'localhost' : host.toLowerCase()} ${port}`;
+  const used = parseConnectString(server).hosts.map(keyOf);
+  const isSame = named?.hosts.some((it) => used.includes(keyOf(it)));
+  if (isSame && !(usesPaths && /\/./.test(variable))) return undefined;
+  return (
+    `this command ignores PICKET_SERVER, and uses ${server}; ` +
+    'to use that variable, add --server "$PICKET_SERVER"'
+  );
+}

@@ -1,0 +1,230 @@
+/**
+ * Decides where a command connects, and with which credentials. Options take precedence over client
+ * properties, and both over the zoo.cfg of this board.
+ */
+
+import fs from 'node:fs';
+import process from 'node:process';
+import {
+  formatHostPort,
+  type HostPort,
+  parseConnectString,
+} from '../../../client/session/connect-string.ts';
+import { createDial } from '../../../client/session/dial.ts';
+import type { Logins } from '../../../client/session/login.ts';
+import type { TlsOptions, TlsSource } from '../../../client/session/tls-socket.ts';
+import type { ClientStores } from '../../../client/session/tls-stores.ts';
+import type { Dial, Endpoint } from '../../../client/session/transport.ts';
+import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
+import { JAAS_FILE_KEY, jaasPath } from '../../../common/config/keys/sasl-keys.ts';
+import { readTls } from '../../../common/config/keys/tls-keys.ts';
+import { errorMessage } from '../../../core/system-error.ts';
+import { CommandError } from '../command/command-error.ts';
+import { notify } from '../command/report.ts';
+import { type BoardAccess, findSecureBoard, readBoardAccess } from './board-access.ts';
+import {
+  isReadable,
+  readJaasLogin,
+  readLoginFile,
+  readRootLogins,
+  secretFileOf,
+} from './client-logins.ts';
+import { ClientProperties } from './client-properties.ts';
+import type { ConnectionOptions } from './connection-options.ts';
+import { SERVER_DEFAULT } from './default-server.ts';
+import { explainIgnoredVariable } from './server-variable.ts';
+
+export interface Target {
+  /** The connect string. */
+  readonly server: string;
+  readonly hosts: readonly Endpoint[];
+  readonly dial: Dial;
+  readonly isSecure: boolean;
+  readonly logins: Logins;
+  /** The command has no --server or login options, so its messages must not recommend them. */
+  readonly isFixed?: boolean;
+}
+
+export interface TargetContext {
+  readonly warn: (message: string) => void;
+  /** False for a command that sends only four-letter words. */
+  readonly opensSession: boolean;
+  /** For a command that has already loaded a zoo.cfg. */
+  readonly board?: BoardAccess;
+  /**
+   * For a command that manages the ensemble: without login options, it uses the board's super
+   * login, but never for a --server that the user has named.
+   */
+  readonly isManaging?: boolean;
+  /** Also read ZooKeeper's JVMFLAGS and CLIENT_JVMFLAGS. */
+  readonly usesJavaFlags?: boolean;
+}
+
+const LOGIN_REMEDY = '; use --login-file';
+const PREFIX = 'zookeeper.ssl.';
+const KEY_STORE = `${PREFIX}keyStore.location`;
+const TRUST_STORE = `${PREFIX}trustStore.location`;
+
+/** Rejects with a CommandError. */
+export async function resolveTarget(
+  options: ConnectionOptions,
+  context: TargetContext,
+): Promise<Target> {
+  const { JVMFLAGS = '', CLIENT_JVMFLAGS = '' } = context.usesJavaFlags ? process.env : {};
+  const file = options.clientConfig || undefined;
+  const properties = new ClientProperties(file, `${CLIENT_JVMFLAGS} ${JVMFLAGS}`);
+  const wantsTls =
+    properties.boolean('zookeeper.client.secure', false) ||
+    Boolean(options.tls || options.caFile || options.certFile);
+  // Check this first, because the syntax error would include the password.
+  if (/^[^/]*@/.test(options.server ?? ''))
+    throw new CommandError(`--server takes no login${context.opensSession ? LOGIN_REMEDY : ''}`);
+  const givenHosts = options.server === undefined ? undefined : parseHosts(options.server);
+  const isManaging = context.isManaging === true && (context.board !== undefined || !givenHosts);
+  const isRoot = isManaging && isReadable(secretFileOf(CONFIG_DEFAULT, 'super-login'));
+  const config = options.config ?? (isRoot && !options.loginFile ? CONFIG_DEFAULT : undefined);
+  const board = context.board ?? (await findBoard(config, givenHosts, wantsTls));
+  const isSecure = wantsTls || (board !== undefined && needsTls(board, givenHosts));
+  const server = options.server ?? defaultServer(board, isSecure);
+  // A command that has loaded a zoo.cfg is about this board, whatever the variable says.
+  if (options.server === undefined && context.board === undefined) {
+    const warning = explainIgnoredVariable(server, context.opensSession);
+    if (warning !== undefined) context.warn(warning);
+  }
+  const stores = isSecure ? selectStores(options, properties, board) : undefined;
+  const tls = stores && (await loadTls(stores, context.warn));
+  // If the user gives their own TLS stores, use none of the board's credentials, not even SASL.
+  const loginBoard = stores?.isFromZooCfg === false ? undefined : board;
+  const logins = readLogins(options, properties, loginBoard, { ...context, isManaging });
+  for (const key of properties.unusedKeys) {
+    const condition =
+      !isSecure && key.includes('ssl.') ? 'without zookeeper.client.secure=true' : 'here';
+    context.warn(`${file}: ${key} has no effect ${condition}`);
+  }
+  const dial = createDial({ tls, ...logins });
+  const hosts = parseHosts(server).map((host) => ({ ...host, dial, isSecure }));
+  return { server, hosts, dial, isSecure, logins };
+}
+
+/** Prints warnings as `picket COMMAND`. */
+export function resolveCommandTarget(
+  command: string,
+  options: ConnectionOptions,
+  context: Omit<TargetContext, 'warn'>,
+): Promise<Target> {
+  return resolveTarget(options, { ...context, warn: (message) => notify(command, message) });
+}
+
+/** For a connection that is not to a client port. Rejects with a CommandError. */
+export async function resolveClientTls(options: ConnectionOptions): Promise<TlsOptions> {
+  const properties = new ClientProperties(options.clientConfig || undefined, '');
+  const source = await loadTls(selectStores(options, properties, undefined));
+  return typeof source === 'function' ? await source() : source;
+}
+
+/** Without --config, uses the installed zoo.cfg only if the connection goes to its secure port. */
+async function findBoard(
+  config: string | undefined,
+  givenHosts: readonly HostPort[] | undefined,
+  wantsTls: boolean,
+): Promise<BoardAccess | undefined> {
+  if (config !== undefined) return await readBoardAccess(config);
+  const board = await findSecureBoard(CONFIG_DEFAULT);
+  if (board === undefined) return undefined;
+  return needsTls(board, givenHosts) || (wantsTls && givenHosts === undefined) ? board : undefined;
+}
+
+function needsTls(
+  { plain, secure }: BoardAccess,
+  givenHosts: readonly HostPort[] | undefined,
+): boolean {
+  if (secure === undefined) return false;
+  return givenHosts === undefined
+    ? plain === undefined
+    : givenHosts.some(({ port }) => port === secure.port);
+}
+
+function defaultServer(board: BoardAccess | undefined, isSecure: boolean): string {
+  if (board === undefined) return SERVER_DEFAULT;
+  // With port unification, the plain port takes TLS too.
+  const address = (isSecure ? board.secure : undefined) ?? board.plain;
+  if (address !== undefined) return formatHostPort(address);
+  throw new CommandError(`${board.file} has no client port; set clientPort or secureClientPort`);
+}
+
+function selectStores(
+  { caFile, certFile }: ConnectionOptions,
+  properties: ClientProperties,
+  board: BoardAccess | undefined,
+): ClientStores {
+  const flags = new Map([
+    [KEY_STORE, certFile],
+    [TRUST_STORE, caFile],
+  ]);
+  const text = (key: string): string | undefined => {
+    const value = properties.text(key);
+    return flags.get(key) || value;
+  };
+  const config = readTls({ text }, PREFIX);
+  if (board !== undefined && (config.keyStore ?? config.trustStore) === undefined) {
+    const storeNames = { keyStore: 'ssl.keyStore.location', trustStore: 'ssl.trustStore.location' };
+    return { config: board.tls, storeNames, isFromZooCfg: true };
+  }
+  const usesProperties = (properties.text(KEY_STORE) ?? properties.text(TRUST_STORE)) !== undefined;
+  const storeNames = {
+    keyStore: usesProperties && !certFile ? KEY_STORE : '--cert-file',
+    trustStore: usesProperties && !caFile ? TRUST_STORE : '--ca-file',
+  };
+  return { config, storeNames, isFromZooCfg: false };
+}
+
+async function loadTls(stores: ClientStores, warn?: TargetContext['warn']): Promise<TlsSource> {
+  const { loadClientTls } = await import('../../../client/session/tls-stores.ts');
+  const tls = await loadClientTls(stores, warn);
+  if (typeof tls !== 'string') return tls;
+  if (stores.isFromZooCfg) {
+    // Drop the original remedy. It is meant for the server's user, and other users must not be
+    // given access to the server's key.
+    const [problem] = tls.split('; ');
+    const remedy = 'run this with sudo, or give --ca-file and --cert-file';
+    throw new CommandError(`cannot use this board's certificate (${problem}); ${remedy}`);
+  }
+  const { keyStore, trustStore } = stores.storeNames;
+  const message = tls.replace(KEY_STORE, keyStore).replace(TRUST_STORE, trustStore);
+  const hint = tls.includes('.password') && message !== tls ? ' in a --client-config file' : '';
+  throw new CommandError(message + hint);
+}
+
+function readLogins(
+  { saslFile, loginFile }: ConnectionOptions,
+  properties: ClientProperties,
+  board: BoardAccess | undefined,
+  { opensSession, isManaging, warn }: TargetContext,
+): Logins {
+  const isSaslOn = properties.boolean('zookeeper.sasl.client', true);
+  const section = properties.text('zookeeper.sasl.clientconfig');
+  const jaasFile = properties.text(JAAS_FILE_KEY);
+  const javaFile = properties.text('java.security.auth.login.config');
+  if (!opensSession) return {};
+  const digest = loginFile ? readLoginFile('--login-file', loginFile, warn) : undefined;
+  if (saslFile) return { digest, sasl: readLoginFile('--sasl-file', saslFile, warn) };
+  if (!isSaslOn) return { digest };
+  const file = jaasPath(jaasFile ?? javaFile);
+  if (file !== undefined) {
+    const isOptional = jaasFile === undefined && section === undefined;
+    return { digest, sasl: readJaasLogin(file, section ?? 'Client', isOptional) };
+  }
+  if (board !== undefined && isManaging && digest === undefined) return readRootLogins(board, warn);
+  if (board?.sasl.jaasFile === undefined) return { digest };
+  // The users' passwords are not for an ordinary user, who may need no login at all.
+  if (fs.existsSync(board.sasl.jaasFile) && !isReadable(board.sasl.jaasFile)) return { digest };
+  return { digest, sasl: readJaasLogin(board.sasl.jaasFile, board.sasl.clientSection, true) };
+}
+
+function parseHosts(server: string): readonly HostPort[] {
+  try {
+    return parseConnectString(server).hosts;
+  } catch (error) {
+    throw new CommandError(`--server: ${errorMessage(error)}`);
+  }
+}

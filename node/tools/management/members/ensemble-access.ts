@@ -1,0 +1,130 @@
+/**
+ * Finds the leader of an ensemble and opens sessions, with the user's TLS settings and logins.
+ * It needs only `srvr` and the config znode, so it also works on ZooKeeper servers.
+ */
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Client, isError } from '../../../client/library/index.ts';
+import { formatHostPort } from '../../../client/session/connect-string.ts';
+import type { Endpoint } from '../../../client/session/transport.ts';
+import { memberLines } from '../../../common/config/members-in-force.ts';
+import { picket } from '../../../common/formats/command-text.ts';
+import type { Configuration, Membership } from '../../../core/zab/membership/configuration.ts';
+import { parseConfiguration } from '../../../core/zab/membership/parse-membership.ts';
+import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
+import { parseConfigVersion } from '../../../core/zab/voter-list.ts';
+import { MemberQueries } from '../../../server/ensemble/member-queries.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { CommandError } from '../command/command-error.ts';
+import { POLL_MS } from '../command/poll.ts';
+import { connectTo } from '../connection/session.ts';
+import type { Target } from '../connection/target.ts';
+
+const TIMEOUT_MS = 10_000;
+
+export class EnsembleAccess extends MemberQueries {
+  /** The subcommand that prints the notices. */
+  readonly command: string;
+  readonly target: Target;
+  /** The new addresses of the servers that this command has moved. */
+  private readonly moved: Endpoint[] = [];
+
+  constructor(command: string, target: Target) {
+    super(target.hosts);
+    this.command = command;
+    this.target = target;
+  }
+
+  /** Call after changing a server's address, because the one that the user named may be gone. */
+  expectAt(server: ServerSpec): void {
+    this.moved.push(this.endpointOf(server));
+    this.reportedHosts.delete(server.sid);
+  }
+
+  /**
+   * Returns the leader and its configuration. Only the leader's is authoritative: a server that has
+   * not been added yet may report the members in its own zoo.cfg.
+   */
+  async findLeader(): Promise<{ current: Configuration; leader: Endpoint }> {
+    const { servers } = await this.readConfiguration(undefined);
+    const deadlineMs = performance.now() + TIMEOUT_MS;
+    for (;;) {
+      const reports = servers.map((server) => this.queryMember(server));
+      // A dead server must not delay the answer.
+      const leader = await Promise.any(
+        reports.map(async (report) => {
+          const { mode, endpoint } = await report;
+          return mode === 'leader' ? endpoint : Promise.reject();
+        }),
+      ).catch(() => undefined);
+      if (leader !== undefined) return { current: await this.readConfiguration(leader), leader };
+      if (performance.now() >= deadlineMs) {
+        const asked = (await Promise.all(reports))
+          .map((it) => formatHostPort(it.endpoint) + (it.lookupError ? ' (does not resolve)' : ''))
+          .join(', ');
+        const alternative = this.target.isFixed ? '' : ', or name every server with --server';
+        const remedy = `run ${picket('status')}${alternative}`;
+        throw new CommandError(`none of ${asked} is the leader; ${remedy}`, ExitCode.unreachable);
+      }
+      await delay(POLL_MS);
+    }
+  }
+
+  /** Replaces the members of `version`, and returns the new version. */
+  async commit(members: Membership, version: number): Promise<number> {
+    // The leader may have changed during a wait, or through the previous step.
+    const { leader } = await this.findLeader();
+    const change = { members: memberLines(members), version };
+    const result = await this.withClient(leader, (client) => client.reconfig(change)).catch(
+      explainRefusal,
+    );
+    return parseConfigVersion(result.text());
+  }
+
+  /** Without `endpoint`, the session is opened on one of the servers that the user named. */
+  async withClient<T>(
+    endpoint: Endpoint | undefined,
+    work: (client: Client) => Promise<T>,
+  ): Promise<T> {
+    const server = (endpoint ? [endpoint] : [...this.target.hosts, ...this.moved])
+      .map(formatHostPort)
+      .join();
+    const client = await connectTo(this.command, { ...this.target, server }, TIMEOUT_MS);
+    try {
+      return await work(client);
+    } catch (error) {
+      if (!this.target.isFixed || !isError(error, 'NoAuth')) throw error;
+      throw new CommandError(
+        `${server} does not accept this board's super-login as the super user`,
+        ExitCode.denied,
+        'Compare the boards with sudo picket doctor; see docs/operate/security.md, "Super user"',
+      );
+    } finally {
+      await client.close();
+    }
+  }
+
+  private async readConfiguration(endpoint: Endpoint | undefined): Promise<Configuration> {
+    const znode = await this.withClient(endpoint, (client) => client.getConfig());
+    const configuration = parseConfiguration(znode.text());
+    if (configuration !== null) return configuration;
+    throw new CommandError(
+      'the server is standalone; an ensemble of one needs its server line ' +
+        'and standaloneEnabled=false',
+    );
+  }
+}
+
+function explainRefusal(error: unknown): never {
+  if (isError(error, 'NewConfigNoQuorum')) {
+    const remedy = 'start or remove the servers that picket status shows as offline first';
+    throw new CommandError(`too few of the new voters are online; ${remedy}`, ExitCode.rejected);
+  }
+  if (isError(error, 'BadArguments')) {
+    const remedy = 'its log has the reason, such as a voter without reconfigEnabled=true';
+    throw new CommandError(`the leader has refused the new list; ${remedy}`);
+  }
+  if (!isError(error, 'BadVersion') && !isError(error, 'ReconfigInProgress')) throw error;
+  const remedy = `run ${picket('status')}, and repeat the command if it still applies`;
+  throw new CommandError(`the members have changed meanwhile; ${remedy}`, ExitCode.conflict);
+}
