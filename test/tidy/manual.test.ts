@@ -1,7 +1,7 @@
 /**
  * Checks the manual against the product: the tables of keys, exit codes and four-letter words are
  * exact, links resolve, and messages refer to existing sections. Metrics are checked in
- * test/unit/metrics/metric-names.test.ts, and commands in test/tidy/manual.
+ * test/unit/common/metrics/metric-names.test.ts, and commands in test/tidy/manual.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';

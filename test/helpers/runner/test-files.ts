@@ -11,11 +11,6 @@ export const TIERS = {
   '--long': '.long',
 };
 
-/** Folders of `test/unit` whose files leave no state behind that the next file could notice. */
-const STATELESS = new Set(
-  `core jute config metrics proposals replica signals admin apache bench client differential host
-  mqtt net runtime serial sim cli formats http lab log names server sessions tls`.split(/\s+/),
-);
 /** In a group, a top-level hook or a V8 flag would also affect the tests of the other files. */
 const AFFECTS_PROCESS = /^(before|after)(Each)?\(|node:v8/m;
 const GROUPS_DIR = path.join(TESTS_DIR, 'groups');
@@ -43,14 +38,14 @@ export function nameOf(file: string): string {
 
 /**
  * Replaces the small tests of each folder with one module that imports them all: starting Node and
- * loading the product costs more CPU time than most of these files.
+ * loading the product costs more CPU time than most of these files. So a quick unit test must leave
+ * no state behind that the next file could notice.
  */
 export function groupFiles(files: readonly string[]): string[] {
   const groups = new Map<string, string[]>();
   for (const file of files) {
     const folder = path.relative(TESTS_DIR, path.dirname(file));
-    const [kind, module = ''] = folder.split(path.sep);
-    const isSmall = kind === 'unit' && STATELESS.has(module) && file.endsWith('.test.js');
+    const isSmall = folder.startsWith(`unit${path.sep}`) && file.endsWith('.test.js');
     const group = isSmall && !AFFECTS_PROCESS.test(fs.readFileSync(file, 'utf8')) ? folder : file;
     groups.set(group, [...(groups.get(group) ?? []), file]);
   }

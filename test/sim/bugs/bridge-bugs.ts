@@ -164,7 +164,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     from: 'isPrivate || data === null',
     to: 'data === null',
     extraPatch: { file: 'server/mqtt/outbox', from: 'redacted?.() ?? ', to: '' },
-    test: 'unit/mqtt/selection.test',
+    test: 'unit/server/mqtt/selection.test',
     seedsMax: 0,
   },
   {
@@ -227,7 +227,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     file: 'server/mqtt/publisher',
     from: 'if (this.unackedCount === 0 || this.hasNotifiedSuccessor)',
     to: 'if (true)',
-    test: 'unit/mqtt/former-leader.test',
+    test: 'unit/server/mqtt/former-leader.test',
     seedsMax: 0,
   },
   {
@@ -236,7 +236,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     file: 'server/mqtt/change-ring',
     from: 'while (this.zxidAt(this.firstSeq) === zxid)',
     to: 'if (this.zxidAt(this.firstSeq) === zxid)',
-    test: 'unit/mqtt/change-ring.test',
+    test: 'unit/server/mqtt/change-ring.test',
     seedsMax: 0,
   },
   {
@@ -245,7 +245,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     file: 'server/mqtt/orphan-sweep',
     from: '!this.exists(orphan.path)',
     to: 'true',
-    test: 'unit/mqtt/orphan-sweep.test',
+    test: 'unit/server/mqtt/orphan-sweep.test',
     seedsMax: 0,
   },
 ];

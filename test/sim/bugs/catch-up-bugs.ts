@@ -153,7 +153,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     file: FOLLOWER.file,
     from: 'this.applyAcl(state)',
     to: 'undefined',
-    test: 'unit/mqtt/subscriber-changes.test',
+    test: 'unit/server/mqtt/subscriber-changes.test',
     seedsMax: 0,
   },
   {
@@ -162,7 +162,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     file: FOLLOWER.file,
     from: 'request.from !== this.reached',
     to: 'false',
-    test: 'unit/mqtt/subscriber.slow',
+    test: 'unit/server/mqtt/subscriber.slow',
     seedsMax: 0,
   },
   {
@@ -171,7 +171,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     file: FOLLOWER.file,
     from: '>= AHEAD_TICKS_MAX',
     to: '>= 0',
-    test: 'unit/mqtt/subscriber.slow',
+    test: 'unit/server/mqtt/subscriber.slow',
     seedsMax: 0,
   },
 ];

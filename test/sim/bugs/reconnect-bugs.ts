@@ -36,7 +36,7 @@ export const RECONNECT_BUGS: readonly Bug[] = [
     file: 'server/sessions/limits/admission',
     from: 'this.inFlight.orphan(session.id, writes);',
     to: 'for (const { bytes } of writes) this.inFlight.recordEnd(bytes);',
-    test: 'unit/sessions/election-pause.test',
+    test: 'unit/server/sessions/election-pause.test',
     seedsMax: 0,
   },
   {
@@ -45,7 +45,7 @@ export const RECONNECT_BUGS: readonly Bug[] = [
     file: 'server/sessions/limits/admission',
     from: 'if (this.inFlight.isOrphan(session.id, cxid))',
     to: 'if (false)',
-    test: 'unit/sessions/admission.test',
+    test: 'unit/server/sessions/admission.test',
     seedsMax: 0,
   },
   {

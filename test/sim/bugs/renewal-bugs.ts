@@ -4,13 +4,13 @@
  */
 import type { Bug } from './bug.ts';
 
-const LEASE = { test: 'unit/client/lease.test', seedsMax: 0 };
+const LEASE = { test: 'unit/client/library/lease.test', seedsMax: 0 };
 const TIMING = { test: 'unit/core/session-timing.test', seedsMax: 0 };
-const PROBE = { test: 'unit/sessions/sync-probe.test', seedsMax: 0 };
-const RENEWALS = { test: 'unit/sessions/renewals.test', seedsMax: 0 };
-const RESUMED = { test: 'unit/sessions/resumed-sessions.test', seedsMax: 0 };
-const LEADER = { test: 'unit/proposals/leader-sessions.test', seedsMax: 0 };
-const LEADER_RENEWALS = { test: 'unit/proposals/renewals.test', seedsMax: 0 };
+const PROBE = { test: 'unit/server/sessions/sync-probe.test', seedsMax: 0 };
+const RENEWALS = { test: 'unit/server/sessions/renewals.test', seedsMax: 0 };
+const RESUMED = { test: 'unit/server/sessions/resumed-sessions.test', seedsMax: 0 };
+const LEADER = { test: 'unit/server/proposals/leader-sessions.test', seedsMax: 0 };
+const LEADER_RENEWALS = { test: 'unit/server/proposals/renewals.test', seedsMax: 0 };
 const SCENARIOS = { test: 'scenario/sessions.test', seedsMax: 0 };
 const SYNC_ROUNDS = { test: 'unit/core/zab/sync-confirmation.test', seedsMax: 0 };
 const RENEWAL_ROUNDS = { test: 'unit/core/zab/renewal-confirmation.test', seedsMax: 0 };

@@ -2,7 +2,7 @@
 import type { Bug } from './bug.ts';
 import { inScenario } from './narrow.ts';
 
-const IN_TEST = { seedsMax: 0, test: 'unit/runtime/repair.slow' };
+const IN_TEST = { seedsMax: 0, test: 'unit/server/runtime/repair.slow' };
 
 export const REPAIR_BUGS: readonly Bug[] = [
   {

@@ -5,11 +5,11 @@
  */
 import type { Bug } from './bug.ts';
 
-const QUESTION = { test: 'unit/client/interrupted-writes.test', seedsMax: 0 };
-const REPLAY = { test: 'unit/sessions/replay.test', seedsMax: 0 };
-const RESUMED = { test: 'unit/sessions/resumed-sessions.test', seedsMax: 0 };
-const RESULTS = { test: 'unit/sessions/recent-results.test', seedsMax: 0 };
-const LEADER = { test: 'unit/proposals/leader-sessions.test', seedsMax: 0 };
+const QUESTION = { test: 'unit/client/session/interrupted-writes.test', seedsMax: 0 };
+const REPLAY = { test: 'unit/server/sessions/replay.test', seedsMax: 0 };
+const RESUMED = { test: 'unit/server/sessions/resumed-sessions.test', seedsMax: 0 };
+const RESULTS = { test: 'unit/server/sessions/recent-results.test', seedsMax: 0 };
+const LEADER = { test: 'unit/server/proposals/leader-sessions.test', seedsMax: 0 };
 const FEATURES = { test: 'unit/core/zab/session-features.test', seedsMax: 0 };
 const LEARNER_SYNC = { test: 'unit/core/zab/learner-sync.test', seedsMax: 0 };
 const WHOLE_SERVER = { test: 'sim/applications/premises.slow', seedsMax: 0 };

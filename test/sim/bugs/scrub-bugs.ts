@@ -2,7 +2,7 @@
 import type { Bug } from './bug.ts';
 import { inScenario } from './narrow.ts';
 
-const IN_TEST = { seedsMax: 0, test: 'unit/replica/scrub.slow' };
+const IN_TEST = { seedsMax: 0, test: 'unit/storage/replica/scrub.slow' };
 
 export const SCRUB_BUGS: readonly Bug[] = [
   {

@@ -62,7 +62,7 @@ export const SYNC_REQUEST_BUGS: readonly Bug[] = [
     file: 'server/proposals/leader-sessions',
     from: 'has(session) && this.touch(session)',
     to: 'has(session) && (this.touch(session), true)',
-    test: 'unit/proposals/leader-sessions.test',
+    test: 'unit/server/proposals/leader-sessions.test',
     seedsMax: 0,
   },
   {

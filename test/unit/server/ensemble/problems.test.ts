@@ -1,0 +1,162 @@
+/** The list of problems and the verdict that `status`, `doctor` and the web UI share. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Advice } from '../../../../node/core/boards/board-format.ts';
+import type { BrdsResponse } from '../../../../node/server/admin/words/boards.ts';
+import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
+import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';
+import { findProblems } from '../../../../node/server/ensemble/health/problems.ts';
+import { judge } from '../../../../node/server/ensemble/health/verdict.ts';
+import { board, boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
+
+type Fields = Partial<BrdsResponse>;
+
+const SETTINGS = { 'server.1': 'a:1:2', skipACL: 'no' };
+const [OLD_ID, NEW_ID] = ['0123456789abcdef', 'fedcba9876543210'];
+const WITHOUT_3 = [board(1), board(2, { role: 'leading' }), board(3, { role: 'offline' })];
+
+/** The responses pass through the decoder. Server 1 is queried first. */
+function assessOf(first: Fields, others: Record<number, Fields> = {}) {
+  const respond = (askedSid: number, fields: Fields): BrdsResponse => {
+    const view = { ...boardsView(ensemble({ askedSid })), settings: SETTINGS, ...fields };
+    return decodeBoards(JSON.stringify(view)) ?? assert.fail();
+  };
+  const responses = Object.entries(others).map(
+    ([sid, it]) => [Number(sid), { kind: 'boards', boards: respond(Number(sid), it) }] as const,
+  );
+  return assess(respond(1, first), new Map(responses), 0);
+}
+
+function commandsOf(first: Fields, others?: Record<number, Fields>): string[] {
+  const [{ steps = [] } = {}] = judge(assessOf(first, others)).findings;
+  return steps.flatMap(({ command }) => command ?? []);
+}
+
+const certificates = [{ key: 'ssl.keyStore.location', subject: 'CN=a', expiresAtMs: 1e9 + 1 }];
+
+for (const [code, isPrivate, first, third] of [
+  ['tree-full', false, {}, { tree: { bytes: 99, bytesMax: 100 } }],
+  ['certificate', false, { boards: [board(1, { certificates }), board(2), board(3)] }, {}],
+  [
+    'duplicate-id',
+    false,
+    {},
+    { idConflicts: [{ sid: 2, configured: 'a', from: 'b', isDuplicate: true }] },
+  ],
+  [
+    'settings-differ',
+    false,
+    { settings: { ...SETTINGS, tickTime: '1' } },
+    { settings: { ...SETTINGS, tickTime: '2' } },
+  ],
+  ['settings-differ', true, {}, { settings: { ...SETTINGS, skipACL: 'yes' } }],
+  [
+    'settings-differ',
+    true,
+    { fingerprints: { superUser: 'a' } },
+    { fingerprints: { superUser: 'b' } },
+  ],
+  ['key-differs', true, {}, { otherKeySids: [2] }],
+] as const) {
+  test(`${code} qualifies the verdict, but not the state: ${JSON.stringify(third)}`, () => {
+    const assessment = assessOf(first, { 3: third });
+    const { title, severity, findings } = judge(assessment);
+    assert.deepEqual([assessment.status.state, title, severity], ['well', 'Healthy', 'warning']);
+    assert.deepEqual(
+      findings.map((it) => [it.code, typeof it.remedy]),
+      [[code, 'string']],
+    );
+    assert.deepEqual(judge(assessment, false), judge(isPrivate ? assessOf({}) : assessment));
+  });
+}
+
+test('a standalone server at the address of a member gets the remedy of the installation', () => {
+  const commands = (installation: 'init' | 'ansible' | 'manual') =>
+    commandsOf(
+      { boards: WITHOUT_3, site: { file: '/etc/picket/zoo.cfg', installation } },
+      { 3: { askedSid: 1, leaderSid: 1, boards: [board(1)], settings: { skipACL: 'no' } } },
+    );
+  assert.deepEqual(commands('init'), [
+    'sudo picket leave --local',
+    'sudo picket invite',
+    'sudo picket join --replace HOST/SECRET',
+  ]);
+  assert.deepEqual(commands('ansible'), [
+    'sudo systemctl stop picket && sudo picket set-aside',
+    'ansible-playbook -K -i inventory.ini picket.cluster.site',
+  ]);
+  assert.deepEqual(commands('manual'), ['sudo picket set-aside']);
+});
+
+test('a reported file name stays one argument of one command', () => {
+  const site = { file: '/a b; rm c/zoo.cfg', installation: 'manual' } as const;
+  const boards = WITHOUT_3.map((it) => ({ ...it, host: `board${it.sid}` }));
+  assert.deepEqual(commandsOf({ boards, site }), ["picket doctor '/a b; rm c/zoo.cfg'"]);
+  // On one machine, the offline server has another file.
+  assert.deepEqual(commandsOf({ boards: WITHOUT_3, site }), ['picket doctor FILE']);
+});
+
+test('lost boards that outnumber a recovered server do not blame it', () => {
+  const foreignServers = [{ sid: 3, ensembleId: NEW_ID, relation: 'successor' }] as const;
+  const lost = { ensembleId: OLD_ID, foreignServers, leaderSid: null };
+  const { findings } = judge(assessOf(lost, { 2: lost }));
+  assert.deepEqual(
+    findings.map(({ text }) => /server (\d)/.exec(text)?.[1]),
+    ['1', '2'],
+  );
+});
+
+test('a recovery is not offered to a new ensemble, also if only the text says so', () => {
+  const boards = [1, 2, 3].map((sid) => board(sid, { role: sid > 1 ? 'offline' : 'looking' }));
+  const offer = (fields: Fields) => commandsOf({ boards, leaderSid: null, ...fields });
+  const waitsFor = 'a new ensemble waits for all its servers';
+  assert.deepEqual(offer({ waitsFor, isFounding: false }), ['sudo picket recover']);
+  assert.deepEqual(offer({ waitsFor: 'reworded', isFounding: true }), []);
+  assert.deepEqual(offer({ waitsFor }), []);
+});
+
+test('only doctor names the servers that are too old to report their access settings', () => {
+  const assessment = assessOf(
+    {},
+    { 2: { settings: { 'server.1': 'a:1:2' } }, 3: { settings: undefined } },
+  );
+  assert.match(findProblems(assessment.reports)[0]?.text ?? '', /servers 2 and 3 .*not compared/);
+  assert.deepEqual(judge(assessment).findings, []);
+});
+
+test('the advice for a full tree never exceeds what the smallest board can copy', () => {
+  const mib = 2 ** 20;
+  const tree = (bytes: number, copyBytesMax?: number): Fields => ({
+    tree: {
+      bytes: bytes * mib,
+      bytesMax: bytes * mib,
+      ...(copyBytesMax && { copyBytesMax: copyBytesMax * mib }),
+    },
+  });
+  const advise = (bytes: number, smallest?: number): string[] =>
+    commandsOf(tree(bytes, 377), { 2: tree(bytes, 377), 3: tree(bytes, smallest) });
+  assert.deepEqual(advise(100, 172), [`sudo picket config set picket.tree.bytesMax=${150 * mib}`]);
+  assert.deepEqual(advise(130, 172), [`sudo picket config set picket.tree.bytesMax=${172 * mib}`]);
+  assert.deepEqual(advise(172, 172), []);
+  // An older server does not report its memory, and neither does one that is down.
+  assert.deepEqual(advise(100), []);
+  assert.deepEqual(commandsOf(tree(100, 377), { 2: tree(100, 377) }), []);
+  const assessment = assessOf(tree(172, 172));
+  assert.equal(assessment.status.state, 'well');
+  assert.match(judge(assessment).text, /^The tree is full: writes that add data fail/);
+});
+
+test("an obstacle keeps its steps, and an older server's keeps its text", () => {
+  const steps = [{ text: 'run', board: 'each', command: 'picket doctor' }] as const;
+  const stepsOf = (obstacle: Advice) => {
+    const third = { leaderSid: null, waitsFor: 'r', isFounding: false, obstacle };
+    const { findings } = judge(assessOf({}, { 3: third }));
+    return findings.map(({ remedy, steps }) => [remedy, steps?.length]);
+  };
+  assert.deepEqual(stepsOf({ reason: 'r', remedy: 'x', steps }), [
+    ['run on each board: picket doctor', 1],
+  ]);
+  assert.deepEqual(stepsOf({ reason: 'r', remedy: 'wait' }), [
+    ['on the board of server 3, wait', undefined],
+  ]);
+});

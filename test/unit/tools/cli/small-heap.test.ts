@@ -1,0 +1,56 @@
+/** `keepHeapSmall` sets process-wide V8 flags, so the runner gives this file its own process. */
+import { equal, ok } from 'node:assert/strict';
+import process from 'node:process';
+import { test } from 'node:test';
+import { cachedDataVersionTag, getHeapSpaceStatistics } from 'node:v8';
+import {
+  isTestedV8,
+  keepHeapMinimal,
+  keepHeapSmall,
+} from '../../../../node/tools/cli/daemon/small-heap.ts';
+
+const MIB = 1024 * 1024;
+/** V8's defaults reach 32 MiB in a fraction of these. */
+const ROUNDS = 600;
+
+function youngBytes(): number {
+  return (
+    getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0
+  );
+}
+
+test('an untested V8 keeps its flags', (t) => {
+  const { v8 } = process.versions;
+  t.after(() => Object.defineProperty(process.versions, 'v8', { value: v8 }));
+  Object.defineProperty(process.versions, 'v8', { value: '13.60.1' });
+  // The tag includes a hash of the flags.
+  const tag = cachedDataVersionTag();
+  keepHeapSmall()();
+  keepHeapMinimal();
+  equal(cachedDataVersionTag(), tag);
+});
+
+const skip =
+  Number.parseInt(process.versions.node, 10) > 26 || /^2[135]/.test(process.versions.node);
+
+test('the young generation grows under load, but only to its target', { skip }, () => {
+  ok(isTestedV8(), process.versions.v8);
+  let poll = (): void => undefined;
+  keepHeapSmall(0, () => 0, {
+    after(_delayMs, action) {
+      poll = action;
+      return () => undefined;
+    },
+  });
+  const initialBytes = youngBytes();
+  let largestBytes = 0;
+  // Keep the newest few thousand objects alive, as requests in flight would.
+  const liveObjects: number[][] = [];
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (let n = 0; n < 1000; n += 1) liveObjects[(round % 4) * 1000 + n] = new Array(50).fill(n);
+    largestBytes = Math.max(largestBytes, youngBytes());
+    poll();
+  }
+  ok(initialBytes < 8 * MIB, `${initialBytes} bytes before there was load`);
+  ok(largestBytes >= 8 * MIB && largestBytes < 16 * MIB, `${largestBytes} bytes under load`);
+});
