@@ -51,7 +51,8 @@ it('a checkout with CRLF builds the same scripts', async () => {
   const bundler = pathToFileURL(path.join(REPO_DIR, 'scripts/bundle-shell-scripts.js'));
   (await import(bundler.href)).bundleShellScripts(dir, dir);
   fs.writeFileSync(path.join(dir, 'package.json'), '{"type": "module"}');
-  const built = await import(pathToFileURL(path.join(dir, 'cli/script/shell-scripts.js')).href);
+  const module = path.join(dir, 'tools/cli/script/shell-scripts.js');
+  const built = await import(pathToFileURL(module).href);
   assert.deepEqual({ ...built }, { KILL_SCRIPT, WATCHDOG_SCRIPT });
 });
 
