@@ -2,6 +2,8 @@
  * Opens connections over TCP or TLS, with optional logins. A server that expects the other kind of
  * connection, or rejects a client certificate, often just closes the connection, exactly like a
  * server without a quorum. Probes tell these cases apart.
+ *
+ * A `Dial` carries the TLS settings and logins, so that its users need no login code.
  */
 import { EventEmitter } from 'node:events';
 import type net from 'node:net';

@@ -1,6 +1,7 @@
 /**
  * `picket join`. The files are written before the server becomes a member, so that a repeated
  * command recognizes that member as its own. It joins as an observer, which cannot cost the quorum.
+ * The server has no join code: versioned reconfigurations add the member, and settle races.
  */
 
 import { boardCommand } from '../../../common/config/remedies.ts';
