@@ -3,15 +3,16 @@
  * turn. The order rotates, so that background load affects all kinds equally. A failure is recorded
  * and the run continues.
  */
+
+import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { type BoardModel, ModelBoards } from './board-model.ts';
 import { cgroupsMissing } from './cgroup.ts';
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
-import { measureIdle } from './idle.ts';
-import { residentMb } from './process-usage.ts';
+import { residentMb, startCpuMeter } from './process-usage.ts';
 import { fillTree, measureRestart, RESTART_TESTS, type RestartTest } from './restart.ts';
-import { BASELINE, describeMachine, PICKET_KIND, type Results } from './results.ts';
+import { BASELINE, describeMachine, type Results } from './results.ts';
 import {
   awaitServing,
   type LaunchOptions,
@@ -48,7 +49,8 @@ export const TEST_NAMES: readonly string[] = [
 ];
 export const BOARD_TEST_NAMES: readonly string[] = Object.keys(BOARD_TESTS);
 
-const IDLE_TIMES = { settleSeconds: 15, seconds: 20 };
+const SETTLE_MS = 15_000;
+const IDLE_MS = 20_000;
 
 /** Latencies are compared at this fraction of the baseline's maximum write throughput. */
 const LATENCY_SHARE = 0.3;
@@ -173,28 +175,21 @@ export class Campaign {
     }
   }
 
-  /** All kinds idle at the same time, and so does a second Picket ensemble with host agents. */
+  /** All kinds idle at the same time. `whole-board.ts` measures a server with its host agent. */
   private async runIdleTest(): Promise<void> {
     const { kinds, log } = this.options;
-    log(`idle for ${IDLE_TIMES.settleSeconds + IDLE_TIMES.seconds} s`);
-    const ensembles = kinds.flatMap((kind) => [
-      { kind, hasAgents: false },
-      ...(kind.name === PICKET_KIND ? [{ kind, hasAgents: true }] : []),
-    ]);
-    const launches = ensembles.map(
-      ({ kind, hasAgents }) =>
-        () =>
-          kind.launch({ hasAgents }),
-    );
-    await withServers(launches, (running) =>
-      Promise.all(
-        ensembles.map(async ({ kind }, index) => {
-          const servers = running[index];
-          if (servers === undefined) return;
-          this.versions.set(kind.name, await servers.version());
-          await measureIdle(servers, IDLE_TIMES, (id, value) => this.record(kind, id, value));
-        }),
-      ),
+    log(`idle for ${(SETTLE_MS + IDLE_MS) / 1000} s`);
+    const measure = async (kind: ServerKind, servers: RunningServers): Promise<void> => {
+      this.versions.set(kind.name, await servers.version());
+      await delay(SETTLE_MS);
+      const [startMs, readCpuMs] = [performance.now(), startCpuMeter(servers.pids)];
+      await delay(IDLE_MS);
+      this.record(kind, 'idle-cpu', (readCpuMs() * 1000) / (performance.now() - startMs) / SERVERS);
+      this.record(kind, 'idle-rss', residentMb(servers.pids));
+    };
+    await withServers(
+      kinds.map((kind) => () => kind.launch({})),
+      (running) => Promise.all(running.map((it, index) => measure(kinds[index] as ServerKind, it))),
     );
   }
 
@@ -248,10 +243,7 @@ export class Campaign {
     const servers = await kind.launch(options);
     try {
       await awaitServing(servers);
-      if (isMeasured) {
-        this.record(kind, 'start', performance.now() - startMs);
-        this.record(kind, 'memory-idle', residentMb(servers.pids));
-      }
+      if (isMeasured) this.record(kind, 'start', performance.now() - startMs);
       this.versions.set(kind.name, await servers.version());
       return servers;
     } catch (error) {

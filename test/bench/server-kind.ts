@@ -38,7 +38,6 @@ export interface ServerKind {
 
 export interface RunningServers {
   readonly pids: readonly number[];
-  readonly agentPids?: readonly number[];
   /** Opens a connection to server `index`, which becomes ready once that server is serving. */
   readonly probe: OpenLoadClient;
   /** Set if servers can be stopped and started individually. */

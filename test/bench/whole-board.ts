@@ -20,7 +20,6 @@ import { MEMORY_MIB } from './board-model.ts';
 import { Cgroup, cgroupsMissing } from './cgroup.ts';
 import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
 import { compareCosts, TOLERANCE } from './comparison.ts';
-import type { IdleTimes } from './idle.ts';
 import { DATA, PATHS } from './mqtt-writer.ts';
 import { PicketBuild } from './picket-build.ts';
 import { anonymousMb, childCpuMs, proportionalMb, startCpuMeter } from './process-usage.ts';
@@ -64,6 +63,11 @@ const WORKLOADS = {
   'CPU time per single write (µs)': { workload: 'write', connections: 1, outstanding: 1 },
 } as const;
 const WORKLOAD_MS = 2000;
+
+interface IdleTimes {
+  readonly settleSeconds: number;
+  readonly seconds: number;
+}
 
 interface Contender {
   readonly kind: ServerKind;

@@ -67,7 +67,7 @@ export function picketKind(
           await Promise.all(agents.map((agent) => agent.stop()));
           await servers.stop();
         };
-        return { ...servers, agentPids: agents.map(({ pid }) => pid), stop };
+        return { ...servers, stop };
       } catch (error) {
         await servers.stop();
         throw error;
