@@ -32,7 +32,7 @@ export interface EnsembleReport {
   readonly isOldCopy?: boolean;
 }
 
-/** See runtime/lineage.ts. */
+/** See server/runtime/lineage.ts. */
 export interface Ancestry {
   /** Of configurations, oldest first. */
   readonly fingerprints: readonly string[];
@@ -47,7 +47,7 @@ export interface SoleVoter {
   readonly port: number;
 }
 
-/** Another server has committed a descendant of a configuration: see runtime/fork-watch.ts. */
+/** Another server has committed a descendant of a configuration (server/runtime/fork-watch.ts). */
 export interface Succession {
   /** The fingerprint of that configuration. */
   readonly of: string;

@@ -18,7 +18,7 @@ import { readVoteZxid } from './zxid-field.ts';
 /** The largest notification that a peer sends or accepts (PACKETMAXSIZE). */
 export const NOTIFICATION_BYTES_MAX = 512 * 1024;
 
-/** A frame of this size is a ping or its response (net/peer/election-link.ts). */
+/** A frame of this size is a ping or its response (server/net/peer/election-link.ts). */
 export const PING_BYTES = 1;
 
 const BODY_BYTES_OLDEST = 28;

@@ -1,4 +1,4 @@
-/** The znodes of the turn to restart (cli/restart/turn.ts), and how a server reads them. */
+/** The znodes of the turn to restart (tools/cli/restart/turn.ts), and how a server reads them. */
 
 export const TURN_PATH = '/zookeeper/picket-restart';
 export const MARKER_PATH = '/zookeeper/picket-stopping';

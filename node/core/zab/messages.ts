@@ -65,9 +65,9 @@ export interface SessionTouch {
   readonly timeoutMs: number;
 }
 
-/** Extra fields that Picket peers append to FOLLOWERINFO and LEADERINFO: see jute/trailer.ts. */
+/** What Picket peers append to FOLLOWERINFO and LEADERINFO (common/jute/trailer.ts). */
 export interface Trailer {
-  /** From a learner: derived from its cluster key, empty without one (runtime/key-check.ts). */
+  /** From a learner: derived from its cluster key, or empty (server/runtime/key-check.ts). */
   readonly keyProof?: string;
   /** From a leader: the learner's `keyProof` does not match the leader's cluster key. */
   readonly keyDiffers?: boolean;

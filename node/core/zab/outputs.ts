@@ -14,7 +14,7 @@ import type { VoterList } from './voter-list.ts';
 
 export type Role = 'looking' | 'leading' | 'following' | 'observing';
 
-/** Why a peer must halt. The exit codes are in runtime/halt.ts. */
+/** Why a peer must halt. The exit codes are in server/runtime/halt.ts. */
 export type HaltCause = 'unmatchedCommit' | 'lostWrites' | 'epochExhausted';
 
 export type Output =

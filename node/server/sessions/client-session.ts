@@ -57,7 +57,7 @@ export class ClientSession implements HostedSession {
   lastRequestAtMs = 0;
   /** The client has sent a renewal, so it does not fall silent while its requests wait. */
   renewsItself = false;
-  /** The client asks about its interrupted writes: see jute/replay.ts. */
+  /** The client asks about its interrupted writes: see common/jute/replay.ts. */
   wantsReplay = false;
   /** The client is ours: it pairs replies by their xid, and its locks rely on leases. */
   isOptedIn = false;

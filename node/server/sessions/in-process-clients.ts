@@ -1,9 +1,8 @@
 /**
- * In-process clients: the only way for components that act on behalf of others (the web UI, the
- * service registry, MQTT requests) to access the tree. Each identity gets an instance of Picket's
- * client library, with a separate session, over an in-process connection. That connection passes
- * through the client port, so ordering, ACLs, limits, statistics and resending work as for any
- * other.
+ * In-process clients, through which the web UI, the service registry and MQTT requests act on
+ * behalf of others. Each identity gets a `ZooKeeperClient`, with a separate session, over an
+ * in-process connection. That connection passes through the client port, so ordering, ACLs, limits,
+ * statistics and resending work as for any other.
  *
  * An in-process connection uses the requester's address and credentials, never the server's:
  * otherwise an ACL for `ip:127.0.0.1` would be open to the whole network. Reads cause no journal

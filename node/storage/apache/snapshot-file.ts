@@ -2,7 +2,7 @@
  * Streaming reader for Apache ZooKeeper 3.4 to 3.9 snapshot files, plain or compressed:
  *
  *   FileHeader  int "ZKSN" · int 2 · long
- *   the tree    see jute/snapshot-body.ts
+ *   the tree    see common/jute/snapshot-body.ts
  *   seal        long Adler-32 of everything before it · ustring "/"
  *   3.6+        long zxid · int digest version · long digest     and another seal
  *   3.9         long last zxid on completion                     and another seal

@@ -70,7 +70,7 @@ export class LeaderSnapshot {
     }
     if (replay.length > 0) tree.quotas.rebuild();
     // Set the config znode from zoo.cfg. With dynamic reconfiguration, that could overwrite what a
-    // transaction wrote, so runtime/member-list.ts updates the znode instead.
+    // transaction wrote, so server/runtime/member-list.ts updates the znode instead.
     if (this.config.mode === 'replicated' && !this.config.reconfigEnabled) {
       tree.setConfig(configText(this.config), this.config.configVersion);
     }

@@ -2,7 +2,7 @@
  * The `superseded` file in dataDir records that `picket recover` has replaced this server's
  * ensemble. It keeps the server from voting, so that lost boards cannot form their old quorum while
  * the survivors are unreachable. It also marks an old copy of a server's data, whose successor has
- * the same id (runtime/fork-watch.ts). It applies only to the ensemble id that it names.
+ * the same id (server/runtime/fork-watch.ts). It applies only to the ensemble id that it names.
  */
 import { isEnsembleIdText } from '../../core/zab/identity.ts';
 import type { Disk } from '../log/disk.ts';
