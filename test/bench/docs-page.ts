@@ -33,11 +33,7 @@ export function updatePage(page: string, results: Results, chart: string): strin
   const body = `${formatMarkdown(results)}\n\n${picture}`;
   if (board === undefined) return replaceBlock(page, 'npm run bench -- --docs', body);
   const heading = `## On a model of a ${board.title}`;
-  return replaceBlock(
-    page,
-    `npm run bench -- --board ${board.name} --docs`,
-    `${heading}\n\n${body}`,
-  );
+  return replaceBlock(page, 'npm run bench -- --board NAME --docs', `${heading}\n\n${body}`);
 }
 
 export function replaceBlock(page: string, command: string, body: string): string {

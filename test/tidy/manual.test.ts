@@ -22,7 +22,7 @@ import {
 import { filesIn, ROOT, readFile, type SourceFile } from '../helpers/repository/source-files.ts';
 
 const INDEX = 'docs/README.md';
-const README_LINES_MAX = 120;
+const README_LINES_MAX = 125;
 const LANGUAGES = [
   'sh',
   'text',

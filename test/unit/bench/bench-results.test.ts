@@ -125,9 +125,9 @@ describe('the benchmark table', () => {
     assert.throws(() => updatePage('# Picket\n', RESULTS, 'figures.svg'), /\.md lacks the markers/);
   });
 
-  it('of a board goes to the top of the manual page, and is called a model', () => {
+  it('of a board has its own section in the manual, and is called a model', () => {
     const page = fs.readFileSync(path.join(REPO_DIR, PAGE), 'utf8');
-    const otherSections = page.slice(page.indexOf('## Throughput'));
+    const otherSections = page.slice(page.indexOf('## Slow cards'));
     for (const name of BOARD_NAMES) {
       const filled = updatePage(page, { ...RESULTS, board: boardModel(name, 4000) }, 'board.svg');
       assert.ok(filled.endsWith(otherSections));
