@@ -105,8 +105,11 @@ class MixedClients implements RunningWorkload {
     const flags = CreateMode.persistentSequential;
     for (let entry = 0; this.isWriting; entry += 1) {
       const client = this.clients[entry % this.clients.length];
-      if (client !== undefined && client.pending < PENDING_MAX)
+      if (client !== undefined && client.pending < PENDING_MAX) {
+        // Random child watches fire so soon that a client hardly ever has one to restore.
+        client.request({ type: OpCode.getChildren2, path: LAB_ZNODE, watch: true });
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
+      }
       // Switch servers now: the session could expire if the client waited for its next ping.
       if (client?.isServerUnresponsive) client.forceReconnect();
       await this.context.sleep(LEDGER_INTERVAL_MS);
