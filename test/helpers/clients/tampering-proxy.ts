@@ -15,13 +15,19 @@ export class TamperingProxy extends TcpProxy {
       const link = proxy.connect(client, serverPort);
       // The first frame has no reply header.
       let transform: Tamper | null = null;
+      const tamperWith = splitFrames((frame) => {
+        const frames = transform === null ? [frame] : transform(frame);
+        transform ??= tamper();
+        for (const output of frames) client.write(framed(output));
+      });
+      // The library probes servers with `srvr`, whose response is text instead of frames.
+      let isWord: boolean | undefined;
       link.forward({
-        onClientData: (chunk) => link.server.write(chunk),
-        onServerData: splitFrames((frame) => {
-          const frames = transform === null ? [frame] : transform(frame);
-          transform ??= tamper();
-          for (const output of frames) client.write(framed(output));
-        }),
+        onClientData: (chunk) => {
+          isWord ??= /^[a-z]/.test(chunk.toString('latin1', 0, 1));
+          link.server.write(chunk);
+        },
+        onServerData: (chunk) => (isWord ? client.write(chunk) : tamperWith(chunk)),
       });
     });
     return proxy;
