@@ -95,8 +95,8 @@ export const RECONFIG_BUGS: readonly Bug[] = [
     file: 'storage/log/journal/fold',
     from: 'this.members = state.members;',
     to: '',
-    narrow,
-    seedsMax: 10,
+    seedsMax: 0,
+    test: 'unit/storage/log/members.test',
   },
   {
     name: 'pending-of-a-vote-activated',
