@@ -69,5 +69,6 @@ test('a board on several networks, and a member whose IP address changes', { ski
   await one.succeeds(`${join} --address 10.99.0.1`);
   await one.net.sh('ip -4 address flush eth0; ip address add 10.99.0.21/24 dev eth0');
   await one.restart();
+  await Promise.all([one.server?.waitFor(/following/), two.server?.waitFor(/so it cannot lead/)]);
   await one.diagnose(/is listed at 10.99.0.1, but this board has 10.99.0.21/);
 });

@@ -140,8 +140,7 @@ async function diagnosePeer(peer: Member, survey: Survey): Promise<StaleEntry | 
       : null;
   }
   if (!isMdnsName(host)) return null;
-  const conflicts = [...survey.views.values()].flatMap((it) => it.idConflicts ?? []);
-  const address = listCallers(conflicts, sid)[0] ?? (await findConnected(peer, survey));
+  const address = listCallersAs(sid, survey)[0] ?? (await findConnected(peer, survey));
   return address === undefined ? null : await findPeerRename(peer, address);
 }
 
@@ -186,7 +185,9 @@ async function findOwnMove(
   if (hasLeader(survey, sid) && !isSilentThere) return null;
   const isNameHere = (await queryBoard(host, current)).includes(current);
   const isMisplaced = others.some((it) => it.isOnThisMachine);
-  const isCutOff = stalePeers.length > 0 || !hasLeader(survey, sid);
+  // A moved server can still follow, because it calls the leader. The others then miss it.
+  const isMissed = listCallersAs(sid, survey).includes(current);
+  const isCutOff = isMissed || stalePeers.length > 0 || !hasLeader(survey, sid);
   const hasMoved = isNameHere || (isSilentThere && !isMisplaced && isCutOff);
   return hasMoved ? { host, pinned, current } : null;
 }
@@ -211,6 +212,12 @@ function hasLeftAllNetworks({ members, views }: Survey): boolean {
 
 async function isPinned(host: string, address: string): Promise<boolean> {
   return !isLoopback(address) && (await findInHostsFile(host)).includes(address);
+}
+
+/** The addresses that call with this id, although nothing responds at its server line. */
+function listCallersAs(sid: number, { views }: Survey): string[] {
+  const conflicts = [...views.values()].flatMap((it) => it.idConflicts ?? []);
+  return listCallers(conflicts, sid);
 }
 
 function hasLeader({ views }: Survey, sid: number): boolean {
