@@ -185,9 +185,9 @@ async function findOwnMove(
   if (hasLeader(survey, sid) && !isSilentThere) return null;
   const isNameHere = (await queryBoard(host, current)).includes(current);
   const isMisplaced = others.some((it) => it.isOnThisMachine);
-  // A moved server can still follow, because it calls the leader. The others then miss it.
-  const isMissed = listCallersAs(sid, survey).includes(current);
-  const isCutOff = isMissed || stalePeers.length > 0 || !hasLeader(survey, sid);
+  // A moved server can still follow, because it calls the leader, although no peer can reach it.
+  const isUnreachableAsListed = listCallersAs(sid, survey).includes(current);
+  const isCutOff = isUnreachableAsListed || stalePeers.length > 0 || !hasLeader(survey, sid);
   const hasMoved = isNameHere || (isSilentThere && !isMisplaced && isCutOff);
   return hasMoved ? { host, pinned, current } : null;
 }
