@@ -31,7 +31,9 @@ for (const name of ['busy-cards', 'wi-fi', 'slow-return']) {
   test(`${name} passes with ZooKeeper`, {
     skip: virtualMissing ?? apacheUnavailableReason() ?? false,
   }, async () => {
-    await runCourse(name, 'as expected', using('apache'), VIRTUAL);
+    // With 30 MB, Debian's 3.8.0 may start over until it runs out of memory (ZOOKEEPER-4394).
+    const edit = (text: string): string => using('apache')(text.replace('to 30MB', 'to 3MB'));
+    await runCourse(name, 'as expected', edit, VIRTUAL);
   });
 }
 
