@@ -151,6 +151,19 @@ describe('real boards, by hand', () => {
     });
   });
 
+  it('does not mistake the expiring znodes of a killed lab for a running one', async () => {
+    await withClient(boardOf(ensemble, 1), async (client) => {
+      await client.create('/own', '');
+      const paths = await Promise.all(
+        Array.from({ length: 1000 }, (_, n) => client.create(`/own/${n}`, '')),
+      );
+      const deleteAll = async (): Promise<void> => {
+        for (const znode of [...paths, '/own']) await client.delete(znode);
+      };
+      await Promise.all([deleteAll(), open(writeInventory()).then((it) => it.close())]);
+    });
+  });
+
   boardsContract(() => boards);
 
   it('detects a wrong board, and timestamps a fault by probing, not by the Enter key', async () => {

@@ -151,12 +151,15 @@ async function requireIdle(client: ZooKeeperClient, labZnode: string): Promise<v
     labZnode,
     ...names.slice(0, IDLE_TEST_ZNODES).map((it) => childPath(labZnode, it)),
   ];
-  const readVersions = async (): Promise<string> => {
-    const stats = await Promise.all(paths.map((path) => client.exists(path)));
-    return stats.map((stat) => `${stat?.mzxid} ${stat?.pzxid}`).join();
+  // Deletes must not count, because the sessions of a killed lab may expire just now. A delete
+  // raises cversion and lowers numChildren, so that their sum counts only creates.
+  const readVersion = async (path: string): Promise<string | null> => {
+    const stat = await client.exists(path);
+    return stat && `${stat.mzxid} ${stat.cversion + stat.numChildren}`;
   };
-  const before = await readVersions();
+  const before = await Promise.all(paths.map(readVersion));
   await delay(IDLE_TEST_MS);
-  if (before === (await readVersions())) return;
+  const after = await Promise.all(paths.map(readVersion));
+  if (after.every((version, index) => version === null || version === before[index])) return;
   throw new BoardsError(`another lab is writing to ${labZnode}: wait until it ends`);
 }
