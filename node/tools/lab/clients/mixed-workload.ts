@@ -106,8 +106,7 @@ class MixedClients implements RunningWorkload {
     for (let entry = 0; this.isWriting; entry += 1) {
       const client = this.clients[entry % this.clients.length];
       if (client !== undefined && client.pending < PENDING_MAX) {
-        // Random child watches fire so soon that a client hardly ever has one to restore.
-        client.request({ type: OpCode.getChildren2, path: LAB_ZNODE, watch: true });
+        this.requests.setWatches(client);
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
       }
       // Switch servers now: the session could expire if the client waited for its next ping.

@@ -9,6 +9,7 @@ import { OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { RecordingClient } from './recording-client.ts';
 
 const KEYS = ['/a', '/b', '/c', '/d', '/d/e'];
+const WATCHED_KEYS = 3;
 const SEQUENCE_PARENT = '/q';
 const SEQUENTIAL_MAX = 200;
 
@@ -57,6 +58,13 @@ export class RandomRequests {
     client.environment.schedule(client.prng.below(this.options.thinkMaxMs), () =>
       this.sendBurst(client),
     );
+  }
+
+  /** Random watches fire so soon that a client seldom has one to restore after a fault. */
+  setWatches(client: RecordingClient): void {
+    client.request({ type: OpCode.getChildren2, path: this.root, watch: true });
+    for (const path of this.keys.slice(0, WATCHED_KEYS))
+      client.request({ type: OpCode.getData, path, watch: true });
   }
 
   readFinalState(client: RecordingClient): void {
