@@ -32,6 +32,7 @@ async function audit(vulnerable?: readonly string[], settings: Record<string, st
     npm_config_registry: `http://127.0.0.1:${(registry.address() as AddressInfo).port}`,
     npm_config_noproxy: '127.0.0.1',
     npm_config_cache: tempDir(),
+    npm_config_loglevel: 'silent',
     npm_config_offline: 'false',
     npm_config_update_notifier: 'false',
     ...settings,

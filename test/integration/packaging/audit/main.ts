@@ -34,7 +34,8 @@ interface Vulnerability {
 async function main(): Promise<number> {
   const bundled = listBundled();
   const cwd = writeProject(bundled);
-  const npm = new Program('npm', ['audit', '--json'], { cwd });
+  // `npm run --silent` passes on its log level, which would hide why the audit failed.
+  const npm = new Program('npm', ['audit', '--json', '--loglevel=warn'], { cwd });
   const { stdout, stderr } = await npm.awaitExit(TIMEOUT_MS);
   const report: Report = JSON.parse(stdout || '{}');
   const found = Object.values(report.vulnerabilities ?? {});
