@@ -82,7 +82,8 @@ test('real boards: a follower, the leader and a majority, beside application dat
   await expect(`Board ${named(follower)} has rejoined, and is a follower`);
 
   await ensemble.kill(leader);
-  await expect(`Board ${named(leader, ', the leader')} vanished[^]*is the leader`);
+  // A write can succeed before the lab's next poll shows the new leader.
+  await expect(`Board ${named(leader, ', the leader')} vanished(?=[^]*is the leader)`);
   await expect(`Writes go on without board ${named(leader)}`);
   await ensemble.kill(follower);
   await expect('The majority is lost: 1 of 3 voting boards is online');
