@@ -28,7 +28,10 @@ interopTest('a package needs only Node.js and npm, and dpkg unpacks it', [], asy
   await run('dpkg', [...dpkg, '--unpack', file]);
   // dpkg puts a conffile in place only when it configures, as in the `package` trial.
   const changed = await run('dpkg', [...dpkg, '--verify', 'picket']);
-  assert.match(changed, /^missing +c \/etc\/picket\/zoo\.cfg\n$/);
+  assert.deepEqual(changed.replace(/ +/g, ' ').trimEnd().split('\n'), [
+    'missing c /etc/needrestart/conf.d/picket.conf',
+    'missing c /etc/picket/zoo.cfg',
+  ]);
   assert.equal(await run(`${root}/usr/bin/picket`, ['--version']), `${VERSION}\n`);
   assert.equal(fs.statSync(`${root}/var/lib/dpkg/info/picket.postinst`).mode & 0o777, 0o755);
   const withCrlf = fs.readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((name) => {
