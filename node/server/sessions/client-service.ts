@@ -245,8 +245,10 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     if (isLagging === this.isLagging) return;
     this.isLagging = isLagging;
     if (!isLagging) return;
-    for (const { session } of [...this.clients.values()])
-      session.connection.close('this server is too far behind the leader');
+    for (const { session } of [...this.clients.values()]) {
+      const { connection } = session;
+      if (!connection.isOpening) connection.close('this server is too far behind the leader');
+    }
   }
 
   setReplay(canReplay: boolean): void {
@@ -261,7 +263,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.upstream = null;
     this.localSessions?.end();
     this.readOnly = null;
-    this.disconnectClients(reason, () => true);
+    this.disconnectClients(reason, ({ session }) => !session.connection.isOpening);
   }
 
   /** Clears all session state, so `shouldDisconnect` must select every client with a session. */

@@ -159,6 +159,11 @@ export class ClientConnection {
     return this.closedBy;
   }
 
+  /** True until the first bytes tell a client from a four-letter word, which needs no leader. */
+  get isOpening(): boolean {
+    return this.mode === 'opening';
+  }
+
   /** False while frame delivery is suspended. */
   get isReading(): boolean {
     return this.mode !== 'word' && !this.isSuspended;
