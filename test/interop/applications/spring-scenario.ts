@@ -51,7 +51,8 @@ export async function springScenario(trial: Trial): Promise<void> {
     registrations.push(...ids.map((id) => `${ROOT}/${service}/${id}`));
   }
   assert.equal(registrations.length, 4);
-  const complaints = newLines([example], /SUSPENDED|LOST|WARN|ERROR/);
+  // Whole words, because Logback can print `%PARSER_ERROR` while Spring reconfigures it.
+  const complaints = newLines([example], /\b(SUSPENDED|LOST|WARN|WARNING|ERROR)\b/);
   const load = gateway.startLoad();
   let changes = 0;
   try {
