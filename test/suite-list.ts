@@ -58,8 +58,14 @@ export const SUITES = {
     minutes: 12,
   },
   ecosystem: {
-    about: 'interop, interop-3.8, and applications such as Kafka, also on ZooKeeper as the control',
-    steps: ['suites interop', 'suites interop-3.8', INSTALL, `${INSTALL} kafka`, '--long interop/'],
+    about: 'interop, interop-3.8, and applications such as Kafka, also on ZooKeeper; cargo, go',
+    steps: [
+      'suites interop',
+      'suites interop-3.8',
+      INSTALL,
+      `${INSTALL} kafka otherClients`,
+      '--long interop/',
+    ],
     minutes: 10,
   },
   'interop-kills': {
