@@ -5,6 +5,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
 import { stringify } from 'yaml';
+import { ARCHITECTURES } from '../../../../deploy/debian/architectures.ts';
+import { fetchNodeRuntime } from '../../../../deploy/debian/node-runtime.ts';
 import { packageVersion } from '../../../../node/tools/management/package-files.ts';
 import { SMALL_JVM } from '../../../helpers/apache/apache.ts';
 import { ZOOKEEPER } from '../../../helpers/apache/versions.ts';
@@ -54,7 +56,13 @@ test('the Compose file forms an ensemble that survives the removal of its leader
 
 test('npm run release saves an image that loads and runs', async () => {
   const { dir } = await SourceArchive.install();
-  // There is no network here: the layer that needs apt is cached from `buildImage`.
+  // There is no network here, so Node.js is copied, and the apt layer is cached from `buildImage`.
+  for (const architecture of Object.values(ARCHITECTURES)) {
+    const runtime = await fetchNodeRuntime(architecture);
+    for (const file of runtime ? [runtime.binary, runtime.licenseFile] : []) {
+      fs.cpSync(file, path.join(dir, path.relative(REPO_DIR, file)));
+    }
+  }
   const release = ['npm', 'run', 'release', '--', '--quick', '--base-image=localhost/debian'];
   const output = await podman.start(release, dir).awaitSuccess(LONG_MS);
   assert.match(output, /^Left out the arm64 container image: that needs qemu-user-static/m);
