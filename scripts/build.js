@@ -1,97 +1,114 @@
 /**
- * `npm run build`: compiles and type-checks every module, then bundles the program. With the
- * argument `program`, it only bundles, which is all that `npm start` needs. It does nothing if the
- * sources are unchanged. It builds in a temporary directory and replaces `dist` at the end, so the
- * previous build stays usable in the meantime.
+ * `npm run build` updates what is out of date in `dist`: the compiled modules, which tests import,
+ * and the bundled program, which users run. The argument `modules` or `program` selects one of
+ * them. Nothing here checks types; `npm run lint` does.
  */
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { expectRecentNode } from '../deploy/bin/node-version.js';
+import { compile } from './compile.js';
 import { installMissingDependencies } from './dependencies.js';
 
-const PROGRAM_SOURCES = [
-  'node',
-  'firmware-host',
-  'scripts',
-  'docs/examples/browser',
-  'package.json',
-  'package-lock.json',
-  'tsconfig.json',
-];
+const TOOLS = ['scripts', 'package.json', 'package-lock.json', 'tsconfig.json'];
+const PROGRAM_SOURCES = [...TOOLS, 'node', 'firmware-host', 'docs/examples/browser'];
 const OTHER_SOURCES = ['deploy/debian', 'deploy/release', 'test'];
-const STAMP = 'sources.json';
+/** Holds the hash of the sources from which the parts and the program were each bundled. */
+const STAMP = 'dist/sources.json';
+/** Where the program is entered, below `dist/node`. */
+const ENTRANCES = ['cli', 'exports', 'LICENSES.txt'];
 
 expectRecentNode();
-const isProgramOnly = process.argv[2] === 'program';
-const program = hashOf(PROGRAM_SOURCES);
-const all = isProgramOnly ? undefined : program + hashOf(OTHER_SOURCES);
+const [only] = process.argv.slice(2);
+const sources = read(PROGRAM_SOURCES);
+const hash = hashOf(sources);
 const built = lastBuild();
-const isStale = built.program !== program || (!isProgramOnly && built.all !== all);
+const isProgramStale = built.program !== hash || !fs.existsSync('dist/node/cli/main.js');
 // The bundled program runs without the dependencies, but the tests import them.
-if (isStale || !isProgramOnly) installMissingDependencies();
-if (isStale) {
-  const reason = built.program === undefined ? 'not built yet' : 'sources changed';
-  const what = isProgramOnly ? 'the program' : 'the program and the tests';
-  // On stderr, because `npm pack --json` and the benchmarks print their results on stdout.
-  process.stderr.write(`Building ${what} (${reason})...\n`);
-  process.exitCode = await build();
-}
+if (isProgramStale || only !== 'program') installMissingDependencies();
+if (!(await build())) process.exitCode = 1;
 
 async function build() {
+  if (only !== 'program') {
+    if (!fs.existsSync('dist/test')) announce('Compiling the modules and the tests');
+    const all = new Map([...sources, ...read(OTHER_SOURCES)]);
+    if (!(await compile(all, hashOf(read(TOOLS))))) return false;
+  }
+  if (!isProgramStale) return true;
+  if (only === 'modules') return built.parts === hash || (await replaceBundles(false));
+  announce(`Building the program (${fs.existsSync(STAMP) ? 'sources changed' : 'not built yet'})`);
+  return await replaceBundles(true);
+}
+
+/**
+ * Bundles in a temporary directory, so the previous build survives an error. The whole program
+ * takes too long for a unit test, which gets only the parts that modules load. The outdated
+ * program is then removed, so that nothing can run it by mistake.
+ */
+async function replaceBundles(isWhole) {
   const next = `.dist-${process.pid}`;
   process.once('exit', () => fs.rmSync(next, { recursive: true, force: true }));
   // Imported late, because its dependencies may have just been installed.
-  const { bundle } = await import('./bundle.js');
-  if (!isProgramOnly) {
-    const codes = await Promise.all([
-      tsc('tsconfig.json', '--outDir', next),
-      tsc('node/server/admin/web-ui/browser'),
-    ]);
-    if (codes.some((code) => code !== 0)) return 1;
-  }
+  const { bundle, bundleParts } = await import('./bundle.js');
   try {
-    await bundle(`${next}/node`);
+    await (isWhole ? bundle : bundleParts)(`${next}/node`);
   } catch (error) {
     // esbuild has printed its errors already.
     if (error.errors === undefined) throw error;
-    return 1;
+    return false;
   }
-  fs.writeFileSync(`${next}/${STAMP}`, JSON.stringify({ program, all }));
-  fs.rmSync('dist', { recursive: true, force: true });
-  fs.renameSync(next, 'dist');
-  return 0;
+  const isUnchanged = hashOf(read(PROGRAM_SOURCES)) === hash;
+  fs.mkdirSync('dist', { recursive: true });
+  fs.writeFileSync(STAMP, '{}');
+  // Until the program is replaced, its running servers keep the chunks that they load on demand.
+  for (const name of isWhole ? [...ENTRANCES, 'shared', 'lab'] : ENTRANCES)
+    fs.rmSync(`dist/node/${name}`, { recursive: true, force: true });
+  moveInto('dist', next);
+  if (isUnchanged)
+    fs.writeFileSync(STAMP, JSON.stringify({ parts: hash, program: isWhole && hash }));
+  return true;
 }
 
-async function tsc(project, ...more) {
-  const args = ['node_modules/typescript/lib/tsc.js', '-p', project, ...more];
-  const [code] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
-  return code ?? 1;
+function moveInto(target, source) {
+  fs.mkdirSync(target, { recursive: true });
+  for (const entry of fs.readdirSync(source, { withFileTypes: true })) {
+    const [from, to] = [path.join(source, entry.name), path.join(target, entry.name)];
+    if (entry.isDirectory() && fs.existsSync(to)) moveInto(to, from);
+    else fs.renameSync(from, to);
+  }
 }
 
-/** Hashes contents, because modification times change with every checkout. */
-function hashOf(roots) {
-  const hash = createHash('sha1');
+/** On stderr, because `npm pack --json` and the benchmarks print their results on stdout. */
+function announce(step) {
+  process.stderr.write(`${step}...\n`);
+}
+
+/** The contents of the source files, by path. */
+function read(roots) {
+  const files = new Map();
   const add = (file) => {
     const stat = fs.statSync(file, { throwIfNoEntry: false });
-    if (stat?.isDirectory()) {
-      for (const name of fs.readdirSync(file).sort()) add(path.join(file, name));
+    if (stat?.isDirectory() && file !== 'test/fixtures') {
+      for (const name of fs.readdirSync(file).sort()) add(`${file}/${name}`);
     } else if (stat !== undefined && /\.(tsx?|c?js|json|css|html|svg|sh)$/.test(file)) {
-      hash.update(`${file}\0`).update(fs.readFileSync(file));
+      files.set(file, fs.readFileSync(file));
     }
   };
   roots.forEach(add);
-  return hash.digest('hex');
+  return files;
+}
+
+/** Hashes contents, because modification times change with every checkout. */
+function hashOf(files) {
+  const sha1 = createHash('sha1');
+  for (const [file, contents] of files) sha1.update(`${file}\0`).update(contents);
+  return sha1.digest('hex');
 }
 
 function lastBuild() {
   try {
-    return fs.existsSync('dist/node/cli/main.js')
-      ? JSON.parse(fs.readFileSync(`dist/${STAMP}`))
-      : {};
+    return JSON.parse(fs.readFileSync(STAMP));
   } catch {
     return {};
   }

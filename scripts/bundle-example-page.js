@@ -3,6 +3,8 @@
  * of that command. So the page works offline in every kind of installation.
  */
 import fs from 'node:fs';
+import { build } from 'esbuild';
+import { SUBSCRIBER_OPTIONS } from './bundle-library.js';
 import { entryOf } from './bundle-web-ui.js';
 
 /** Packages that MQTT.js's browser build contains, although its Node.js build does not. */
@@ -11,12 +13,13 @@ const CONTAINED = [
   ...['worker-factory', 'worker-timers-worker'],
 ];
 
-/** Call after bundling the library. Returns a plugin that resolves the module for other bundles. */
-export function bundleExamplePage(out) {
+/** Writes the module below `out`, and returns a plugin that resolves it for other bundles. */
+export async function bundleExamplePage(out) {
+  const subscriber = await build({ ...SUBSCRIBER_OPTIONS, write: false });
   const files = [
     entryOf('', '.html', fs.readFileSync('docs/examples/browser/index.html')),
     entryOf('mqtt.esm.js', '.js', fs.readFileSync('node_modules/mqtt/dist/mqtt.esm.js')),
-    entryOf('mqtt.js', '.js', fs.readFileSync(`${out}/exports/mqtt.js`)),
+    entryOf('mqtt.js', '.js', subscriber.outputFiles[0].contents),
   ];
   const contents = `export const EXAMPLE_FILES = ${JSON.stringify(files)};\n`;
   fs.mkdirSync(`${out}/tools/cli/up`, { recursive: true });

@@ -23,6 +23,15 @@ const DECLARED = [
   ...[SUBSCRIBER, 'node/server/mqtt/subscriber/mqtt-api.ts'],
 ];
 
+export const SUBSCRIBER_OPTIONS = {
+  entryPoints: [SUBSCRIBER],
+  bundle: true,
+  platform: 'browser',
+  target: 'es2020',
+  format: 'esm',
+  logLevel: 'warning',
+};
+
 /** A second copy of the error class would break `instanceof` and `isError`. */
 const sharedLibrary = {
   name: 'shared-library',
@@ -62,16 +71,15 @@ export async function bundleLibrary(out) {
         js: '"use strict";\nconst moduleUrl = require("node:url").pathToFileURL(__filename);',
       },
     }),
-    ...[options, commonJs].map((format) =>
-      build({ ...format, platform: 'browser', target: 'es2020', entryPoints: [SUBSCRIBER] }),
-    ),
+    build({ ...options, ...SUBSCRIBER_OPTIONS }),
+    build({ ...commonJs, ...SUBSCRIBER_OPTIONS, format: 'cjs' }),
     writeDeclarations(out),
   ]);
 }
 
 async function writeDeclarations(out) {
   const scratch = path.join(out, 'declarations');
-  // The full build checks the types. Without checking and resolving, this step is nearly free.
+  // `npm run lint` checks the types. Without checking and resolving, this step is nearly free.
   await promisify(execFile)(process.execPath, [
     'node_modules/typescript/lib/tsc.js',
     ...['--ignoreConfig', '--noCheck', '--noResolve', '--declaration', '--emitDeclarationOnly'],

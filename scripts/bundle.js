@@ -231,58 +231,71 @@ async function bundleSerialPort(out) {
   });
 }
 
-/** Writes the bundles into `out`, next to any compiled modules of node/. */
-export async function bundle(out) {
-  const [page] = await Promise.all([bundleWebUi(out), bundleLibrary(`${out}/exports`)]);
-  const example = bundleExamplePage(out);
-  const shellScripts = bundleShellScripts(out);
-  const results = [...page.results];
-  for (const files of GROUPS) {
-    const layers = DAEMONS.get(files[0]) ?? [];
-    const result = await build({
-      ...COMMON,
-      entryPoints: [
-        ...files.map((file) => ({ in: file, out: `cli/${path.basename(file, '.ts')}` })),
-        ...layers.map((_, index) => ({ in: `layers:${index + 1}`, out: `unused/${index}` })),
-      ],
-      outdir: out,
-      // Optional parts, such as the MQTT client, become chunks that load on demand.
-      splitting: true,
-      chunkNames: 'shared/[name]-[hash]',
-      format: 'esm',
-      // A process keeps its source text in memory. Line breaks keep stack traces readable.
-      minifyWhitespace: true,
-      lineLimit: 100,
-      plugins: [
-        otherCommands,
-        serialPortFile,
-        lazyBuiltins,
-        page.plugin,
-        example.plugin,
-        shellScripts,
-        ...files.filter((file) => DAEMONS.has(file)).map(wholeDaemon),
-      ],
-      // The bundled CommonJS packages call `require` only for built-in modules.
-      banner: { js: 'const require = process.getBuiltinModule;' },
-    });
-    if (files[0] === SERVER) wrapServerChunks(result.metafile);
-    results.push(result);
-  }
-  fs.rmSync(`${out}/unused`, { recursive: true });
-  // The logger loads this synchronously, and only on a terminal.
-  results.push(
-    await build({
+async function bundleGroup(files, out, plugins) {
+  const layers = DAEMONS.get(files[0]) ?? [];
+  const result = await build({
+    ...COMMON,
+    entryPoints: [
+      ...files.map((file) => ({ in: file, out: `cli/${path.basename(file, '.ts')}` })),
+      ...layers.map((_, index) => ({ in: `layers:${index + 1}`, out: `unused/${index}` })),
+    ],
+    outdir: out,
+    // Optional parts, such as the MQTT client, become chunks that load on demand.
+    splitting: true,
+    chunkNames: 'shared/[name]-[hash]',
+    format: 'esm',
+    // A process keeps its source text in memory. Line breaks keep stack traces readable.
+    minifyWhitespace: true,
+    lineLimit: 100,
+    plugins: [
+      otherCommands,
+      serialPortFile,
+      lazyBuiltins,
+      ...plugins,
+      ...files.filter((file) => DAEMONS.has(file)).map(wholeDaemon),
+    ],
+    // The bundled CommonJS packages call `require` only for built-in modules.
+    banner: { js: 'const require = process.getBuiltinModule;' },
+  });
+  if (files[0] === SERVER) wrapServerChunks(result.metafile);
+  return result;
+}
+
+/** Writes what the compiled modules load as well: embedded files, workers and the log formatter. */
+export async function bundleParts(out) {
+  const [page, example, ...results] = await Promise.all([
+    bundleWebUi(out),
+    bundleExamplePage(out),
+    build({ ...COMMON, entryPoints: PROGRAMS, outdir: out, format: 'esm' }),
+    // The logger loads this synchronously, and only on a terminal.
+    build({
       ...COMMON,
       entryPoints: ['pino-pretty'],
       outfile: `${out}/shared/pino-pretty.cjs`,
       format: 'cjs',
     }),
-  );
-  results.push(await build({ ...COMMON, entryPoints: PROGRAMS, outdir: out, format: 'esm' }));
-  results.push(await bundleSerialPort(out));
-  const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  ]);
+  return {
+    plugins: [page.plugin, example.plugin, bundleShellScripts(out)],
+    inputs: [...inputsOf([...page.results, ...results]), ...example.inputs],
+  };
+}
+
+/** Writes the whole program into `out`, which stands for `dist/node`. */
+export async function bundle(out) {
+  const parts = await bundleParts(out);
+  const [, ...results] = await Promise.all([
+    bundleLibrary(`${out}/exports`),
+    bundleSerialPort(out),
+    ...GROUPS.map((files) => bundleGroup(files, out, parts.plugins)),
+  ]);
+  fs.rmSync(`${out}/unused`, { recursive: true });
   // node-addon-api is compiled into the native addons.
-  writeLicenses(out, [...inputs, ...example.inputs, 'node_modules/node-addon-api/napi.h']);
+  writeLicenses(out, [...parts.inputs, ...inputsOf(results), 'node_modules/node-addon-api/napi.h']);
   // An existing npm link may still point to this file as the executable.
   fs.chmodSync(`${out}/cli/main.js`, 0o755);
+}
+
+function inputsOf(results) {
+  return results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
 }

@@ -1,6 +1,10 @@
 /** `npm test`: selects test files by tier and path, and runs them. README.md has the options. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
 import os from 'node:os';
 import process from 'node:process';
+import { MAIN } from './helpers/commands/run-picket.ts';
+import { ROOT } from './helpers/repository/source-files.ts';
 import { runFiles } from './helpers/runner/runner.ts';
 import { selectShard, takeShard } from './helpers/runner/shards.ts';
 import { OMITTED_FILES } from './helpers/runner/short-run.ts';
@@ -8,6 +12,8 @@ import { groupFiles, nameOf, selectFiles, TIERS } from './helpers/runner/test-fi
 
 /** The longest files start first, so that none of them runs alone at the end. */
 const START_ORDER = [/^sim\/|\/mixed\./, /operator\/|manual\//, /^inte/, /./];
+/** These only import modules. All other tests may also start the bundled program. */
+const NEEDS_NO_PROGRAM = /^(sim\/|scenario\/|(unit|tidy)\/.*\.test\.ts$)/;
 const FLAGS = [...Object.keys(TIERS), '--all', '--list', '--short', '--shard'];
 
 const args = process.argv.slice(2);
@@ -35,6 +41,12 @@ if (args.includes('--list')) {
   process.stdout.write(listOf(files));
 } else {
   if (!hasTier && parts.length > 0 && others.length > 0) process.stdout.write(`${hint}\n`);
+  // The build removes a program that is out of date.
+  if (!fs.existsSync(MAIN) && !files.every((it) => NEEDS_NO_PROGRAM.test(nameOf(it)))) {
+    const build = ['scripts/build.js', 'program'];
+    if (spawnSync(process.execPath, build, { cwd: ROOT, stdio: 'inherit' }).status !== 0)
+      process.exit(1);
+  }
   if (isShort) process.stdout.write('--short omits some tests; see test/README.md.\n');
   Object.assign(process.env, { PICKET_TEST_SHORT: isShort ? '1' : '0' });
   const has = (suffix: string): boolean => files.some((it) => it.endsWith(`${suffix}.js`));

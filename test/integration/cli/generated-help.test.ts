@@ -1,12 +1,12 @@
 /** The man page and the bash completion, which are generated from the commands' definitions. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { generateManPage } from '../../../../deploy/debian/man-page.ts';
-import { createProgram } from '../../../../node/tools/cli/command-line.ts';
-import { flattenCommands } from '../../../../node/tools/cli/completion/command-tree.ts';
-import { picketOutput } from '../../../helpers/commands/run-picket.ts';
-import { run } from '../../../helpers/system/processes.ts';
-import { lacksPrograms } from '../../../helpers/system/system-commands.ts';
+import { generateManPage } from '../../../deploy/debian/man-page.ts';
+import { createProgram } from '../../../node/tools/cli/command-line.ts';
+import { flattenCommands } from '../../../node/tools/cli/completion/command-tree.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
+import { run } from '../../helpers/system/processes.ts';
+import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 
 test('the man page has every command, with its arguments and options', () => {
   const picket = createProgram('picket', () => undefined);

@@ -4,10 +4,10 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { splitArguments } from '../../../../node/tools/cli/check/setting-command.ts';
-import { createProgram } from '../../../../node/tools/cli/command-line.ts';
-import { flattenCommands } from '../../../../node/tools/cli/completion/command-tree.ts';
-import { runPicket } from '../../../helpers/commands/run-picket.ts';
+import { splitArguments } from '../../../node/tools/cli/check/setting-command.ts';
+import { createProgram } from '../../../node/tools/cli/command-line.ts';
+import { flattenCommands } from '../../../node/tools/cli/completion/command-tree.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-config-option-'));
 after(() => fs.rmSync(directory, { recursive: true }));

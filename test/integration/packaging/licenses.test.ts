@@ -1,7 +1,7 @@
 /** The licenses of the bundled packages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readFile } from '../../../helpers/repository/source-files.ts';
+import { readFile } from '../../helpers/repository/source-files.ts';
 
 test("LICENSES.txt has the packages whose notices MQTT.js's browser file carries", () => {
   const [, notices = ''] = readFile('node_modules/mqtt/dist/mqtt.esm.js').text.split('/*! Bundled');

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { test } from 'node:test';
 
-const COMMANDS = new URL('../../../../node/cli/', import.meta.url);
+const COMMANDS = new URL('../../../node/cli/', import.meta.url);
 /** Each file adds about half a millisecond to startup. */
 const FILES_MAX = 8;
 /** Parsing a larger file leaves megabytes resident: add a layer to `DAEMONS` in bundle.js. */

@@ -6,9 +6,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { createProgram } from '../../../../node/tools/cli/command-line.ts';
-import { flattenCommands } from '../../../../node/tools/cli/completion/command-tree.ts';
-import { MAIN, runPicket } from '../../../helpers/commands/run-picket.ts';
+import { createProgram } from '../../../node/tools/cli/command-line.ts';
+import { flattenCommands } from '../../../node/tools/cli/completion/command-tree.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 
 test('--version prints the package version', async () => {
   const { code, stdout } = await runPicket(['--version']);
@@ -23,7 +23,7 @@ test('--help exits with code 0 if its reader has closed the pipe', async () => {
 });
 
 test("the package's command runs the program", async () => {
-  const repo = fileURLToPath(new URL('../../../../../', import.meta.url));
+  const repo = fileURLToPath(new URL('../../../../', import.meta.url));
   const { bin } = JSON.parse(fs.readFileSync(path.join(repo, 'package.json'), 'utf8'));
   const program = [process.execPath, path.join(repo, bin.picket)];
   assert.equal(
