@@ -21,6 +21,7 @@ export const RELEASES: readonly Release[] = [
   { version: '0.4.0', commit: 'eccf50df34ed87746c542b6093a5869ea739d67f' },
   { version: '0.5.0', commit: '36361973d205279fc0c2d7c1d8f69cb83c2d87f1' },
   { version: '0.6.0', commit: '4cfbfb75b5d423269f109dd858f78c35feb089dd' },
+  { version: '0.7.0', commit: '02f9894a7f0cb57bde99f0d9298ecacf1314020a' },
 ];
 
 /** For tests that repeat with each release's program or data. `--short` keeps only the last. */
