@@ -20,8 +20,8 @@ const INSTALL = 'helpers/interop/install';
 
 /** These must pass on the released commit itself. The other suites and trials are tier 2. */
 export const FIRST_TIER: readonly string[] = [
-  ...['quick', 'slow', 'interop', 'soak', 'recovery', 'interrupted-recovery', 'restart'],
-  ...['durability', 'elections', 'all-damage', 'old-programs', 'packages', 'audit'],
+  ...['quick', 'simulator', 'slow', 'interop', 'soak', 'recovery', 'interrupted-recovery'],
+  ...['restart', 'durability', 'elections', 'all-damage', 'old-programs', 'packages', 'audit'],
   ...['first-hour', 'second-day', 'rollback'].map((it) => `provisioning/${it}`),
 ];
 
@@ -31,9 +31,13 @@ export const SUITES = {
     about: 'lint and the quick tests (in CI)',
     steps: ['npm run lint', `${INSTALL} zookeeper kazoo`, '--quick'],
   },
+  simulator: {
+    about: 'the simulator with fixed seeds (in CI)',
+    steps: ['sim/main --first 7 --seeds 44 --seconds 20'],
+  },
   slow: {
     about: 'simulations, lab runs and the longest tests with real processes [--short, as in CI]',
-    steps: ['sim/main --first 7 --seeds 44 --seconds 20', '--slow'],
+    steps: ['--slow'],
     minutes: 35,
   },
   interop: {

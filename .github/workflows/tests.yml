@@ -5,6 +5,9 @@ on:
   pull_request:
 permissions:
   contents: read
+concurrency:
+  group: tests-${{ github.ref }}
+  cancel-in-progress: true
 jobs:
   quick:
     strategy:
@@ -45,12 +48,25 @@ jobs:
         env: { MSYS_NO_PATHCONV: 1 }
 
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage:
+          - lint
+          - quick
+          - simulator
+          - slow=1/3
+          - slow=2/3
+          - slow=3/3
+          - provisioning
+          - interop=1/2
+          - interop=2/2
     runs-on: ubuntu-24.04
     container: { image: "node:24-bookworm", options: --privileged --init }
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       # The tests build earlier releases from the history.
       - uses: actions/checkout@v7
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: ./.github/actions/debian
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.stage }}
