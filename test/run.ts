@@ -3,22 +3,30 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import process from 'node:process';
-import { MAIN } from './helpers/commands/run-picket.ts';
 import { ROOT } from './helpers/repository/source-files.ts';
 import { runFiles } from './helpers/runner/runner.ts';
 import { selectShard, takeShard } from './helpers/runner/shards.ts';
 import { OMITTED_FILES } from './helpers/runner/short-run.ts';
-import { groupFiles, nameOf, selectFiles, TIERS } from './helpers/runner/test-files.ts';
+import {
+  groupFiles,
+  nameOf,
+  needsProgram,
+  selectFiles,
+  TIERS,
+} from './helpers/runner/test-files.ts';
+import { watch } from './helpers/runner/watch.ts';
 
 /** The longest files start first, so that none of them runs alone at the end. */
 const START_ORDER = [/^sim\/|\/mixed\./, /operator\/|manual\//, /^inte/, /./];
-/** These only import modules. All other tests may also start the bundled program. */
-const NEEDS_NO_PROGRAM = /^(sim\/|scenario\/|(unit|tidy)\/.*\.test\.ts$)/;
-const FLAGS = [...Object.keys(TIERS), '--all', '--list', '--short', '--shard'];
+const FLAGS = [
+  ...[...Object.keys(TIERS), '--all', '--list', '--short', '--shard'],
+  ...['--name', '--watch', '--debug'],
+];
 
 const args = process.argv.slice(2);
 const shard = takeShard(args);
 if (typeof shard === 'string') refuse(shard);
+const pattern = takeNamePattern();
 const parts = args.filter((it) => !it.startsWith('--'));
 const unknown = args.find((it) => it.startsWith('--') && !FLAGS.includes(it));
 if (unknown !== undefined) refuse(`unknown option ${unknown}; choose from ${FLAGS.join(', ')}`);
@@ -36,18 +44,23 @@ if (selected.length === 0) refuse(`No file of this tier matches. ${hint}`);
 if (kept.length === 0) refuse('--short omits every matching file; run them without it');
 const files = selectShard(kept, shard);
 if (files.length === 0) refuse(`--shard: only ${kept.length} files match; use fewer shards`);
+if (args.includes('--debug') && files.length > 1)
+  refuse(`--debug takes one file, but ${files.length} match:\n${listOf(files.slice(0, 10))}`);
 
 if (args.includes('--list')) {
   process.stdout.write(listOf(files));
+} else if (args.includes('--watch')) {
+  await watch(process.argv.slice(2).filter((it) => it !== '--watch'));
 } else {
   if (!hasTier && parts.length > 0 && others.length > 0) process.stdout.write(`${hint}\n`);
-  // The build removes a program that is out of date.
-  if (!fs.existsSync(MAIN) && !files.every((it) => NEEDS_NO_PROGRAM.test(nameOf(it)))) {
-    const build = ['scripts/build.js', 'program'];
-    if (spawnSync(process.execPath, build, { cwd: ROOT, stdio: 'inherit' }).status !== 0)
-      process.exit(1);
-  }
   if (isShort) process.stdout.write('--short omits some tests; see test/README.md.\n');
+  // The build has removed the program if it was out of date.
+  if (files.map(nameOf).some(needsProgram) && !fs.existsSync(`${ROOT}/dist/node/cli/main.js`))
+    runNode(['scripts/build.js', 'program']);
+  await runTests();
+}
+
+async function runTests(): Promise<void> {
   Object.assign(process.env, { PICKET_TEST_SHORT: isShort ? '1' : '0' });
   const has = (suffix: string): boolean => files.some((it) => it.endsWith(`${suffix}.js`));
   // Every process would read these certificates at startup, and only downloads need them.
@@ -55,7 +68,30 @@ if (args.includes('--list')) {
   // Interop tests start several JVMs. Earlier tiers mostly wait for elections and processes.
   const concurrency = has('.long') ? 1 : has('.interop') ? 2 : 2 * os.availableParallelism() + 1;
   const rank = (file: string): number => START_ORDER.findIndex((it) => it.test(nameOf(file)));
-  await runFiles(groupFiles(files.sort((a, b) => rank(a) - rank(b))), concurrency);
+  if (args.includes('--debug')) {
+    const filter = pattern === undefined ? [] : [`--test-name-pattern=${pattern.source}`];
+    runNode(['--inspect-brk', '--enable-source-maps', ...filter, ...files]);
+  } else {
+    await runFiles(groupFiles(files.sort((a, b) => rank(a) - rank(b))), concurrency, pattern);
+  }
+}
+
+function takeNamePattern(): RegExp | undefined {
+  const at = args.indexOf('--name');
+  if (at < 0) return undefined;
+  const [, text = '--'] = args.splice(at, 2);
+  if (text.startsWith('--')) refuse("--name needs a pattern, as in --name 'stalled journal'");
+  if (args.includes('--name')) refuse('--name can be given only once');
+  try {
+    return new RegExp(text);
+  } catch (error) {
+    refuse(`--name takes a regular expression: ${error}`);
+  }
+}
+
+function runNode(nodeArgs: readonly string[]): void {
+  const { status } = spawnSync(process.execPath, nodeArgs, { cwd: ROOT, stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
 }
 
 function refuse(message: string): never {

@@ -13,7 +13,7 @@ import {
   readFile,
   type SourceFile,
 } from '../helpers/repository/source-files.ts';
-import { nameOf, selectFiles } from '../helpers/runner/test-files.ts';
+import { nameOf, needsProgram, selectFiles } from '../helpers/runner/test-files.ts';
 
 const LINE_MAX = 100;
 
@@ -89,7 +89,7 @@ function changelogProblems(text: string): string[] {
       problems.push(`"${heading}" is neither "## 1.2.3 - 2026-01-31" nor, on top, "## Unreleased"`);
     }
   }
-  for (const release of text.split(/^(?=## )/m).slice(1)) {
+  for (const release of text.split(/^(?=## )/m).filter((it) => /^## \d/.test(it))) {
     const firstSection = /^### .*/m.exec(release)?.[0];
     if (firstSection !== '### Highlights') problems.push(`a release begins with "${firstSection}"`);
   }
@@ -131,6 +131,18 @@ describe('npm test', () => {
     assert.deepEqual(run.sort(), written.map(({ name }) => name).sort());
     assert.match(readFile('package.json').text, /"test": "node .*dist\/test\/run\.js"/);
   });
+
+  it('builds the program for every test that starts it', () => {
+    const files = tests.filter(({ name }) => /\.(test|slow|long)\.ts$/.test(name));
+    const starters = files.filter(({ text }) => importsOf(text).join().includes('run-picket.ts'));
+    assert.ok(starters.length > 10);
+    const unserved = starters.filter(({ name }) => !needsProgram(name.slice('test/'.length)));
+    assert.deepEqual(
+      unserved.map(({ name }) => name),
+      [],
+      'move these to test/integration',
+    );
+  });
 });
 
 describe('source files', () => {
@@ -170,7 +182,10 @@ describe('texts', () => {
 
   it('follow the changelog format', () => {
     assert.deepEqual(changelogProblems(readFile('CHANGELOG.md').text), []);
-    assert.equal(changelogProblems('# Log\n## v1\n### Misc\n').length, 4);
+    assert.equal(changelogProblems('# Log\n## v1\n### Misc\n').length, 3);
+    const entry = (heading: string) => changelogProblems(`# Changes\n## ${heading}\n### Added\n`);
+    assert.deepEqual(entry('Unreleased'), []);
+    assert.deepEqual(entry('1.2.3 - 2026-01-31'), ['a release begins with "### Added"']);
   });
 });
 

@@ -19,13 +19,26 @@ const RECAP_COLUMNS_MAX = 200;
 const { PICKET_TEST_VERBOSE } = process.env;
 
 /** Starts the files in the given order; `node --test` would sort them by name. */
-export async function runFiles(files: readonly string[], concurrency: number): Promise<void> {
-  const events = run({ files, concurrency });
+export async function runFiles(
+  files: readonly string[],
+  concurrency: number,
+  namePattern?: RegExp,
+): Promise<void> {
+  const events = run({ files, concurrency, testNamePatterns: namePattern });
+  let hasRunTest = false;
   events.on('test:fail', () => {
     process.exitCode = 1;
   });
+  // A file without a matching test counts as a test that has passed.
+  events.on('test:pass', ({ name, skip, details }) => {
+    hasRunTest ||= !skip && details.type !== 'suite' && !files.includes(path.resolve(name));
+  });
   const report = PICKET_TEST_VERBOSE === '1' ? events.compose(new spec()) : shortReport(events);
   for await (const text of report) process.stdout.write(withSourcePositions(String(text)));
+  if (namePattern !== undefined && !hasRunTest && process.exitCode !== 1) {
+    process.stderr.write(`--name: no test that matches ${namePattern} has run\n`);
+    process.exitCode = 2;
+  }
 }
 
 async function* shortReport(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {

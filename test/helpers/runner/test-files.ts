@@ -36,6 +36,11 @@ export function nameOf(file: string): string {
   return path.relative(TESTS_DIR, file).replaceAll(path.sep, '/').replace(/js$/, 'ts');
 }
 
+/** Takes a result of `nameOf`. The other tests only import modules, and so start sooner. */
+export function needsProgram(name: string): boolean {
+  return !/^(sim\/|scenario\/|(unit|tidy)\/.*\.test\.ts$)/.test(name);
+}
+
 /**
  * Replaces the small tests of each folder with one module that imports them all: starting Node and
  * loading the product costs more CPU time than most of these files. So a quick unit test must leave

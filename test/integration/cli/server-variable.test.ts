@@ -5,10 +5,10 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import type { ConnectionOptions } from '../../../../node/tools/management/connection/connection-options.ts';
-import { resolveTarget } from '../../../../node/tools/management/connection/target.ts';
-import { runPicket } from '../../../helpers/commands/run-picket.ts';
-import { tempDir } from '../../../helpers/system/temp-dir.ts';
+import type { ConnectionOptions } from '../../../node/tools/management/connection/connection-options.ts';
+import { resolveTarget } from '../../../node/tools/management/connection/target.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WARNING = /ignores PICKET_SERVER, and uses \S+; .* --server "\$PICKET_SERVER"/;
 
