@@ -16,7 +16,6 @@ export const SERVED_MS = 30_000;
 export const RECOVERY_MS = 600_000;
 /** A failed transfer is an election, which this server may win again. Doubles with each failure. */
 const RETRY_MS = 60_000;
-const REASON_PREFIX = 'picket.leader.prefer is ';
 
 /** A synchronized voter, as its leader sees it. */
 export interface Follower {
@@ -91,12 +90,8 @@ export class LeaderPreference {
     if (!view.verifier.containsQuorum(new Set([this.sid, ...ready]))) return null;
     const delayMs = retry === null ? RETRY_MS : Math.min(2 * retry.delayMs, RECOVERY_MS);
     this.retry = { atMs: nowMs, delayMs };
-    return `${REASON_PREFIX}${this.domain}`;
+    return `picket.leader.prefer is ${this.domain}`;
   }
-}
-
-export function isPreferenceReason(reason: string): boolean {
-  return reason.startsWith(REASON_PREFIX);
 }
 
 /** `domains` are one server's, by kind. `domain` is like `site=home`. */

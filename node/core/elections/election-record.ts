@@ -60,3 +60,16 @@ export interface CatchUp {
   /** The transactions received, besides any snapshot. */
   readonly txns: number;
 }
+
+/** Servers of different releases read each other's records, so this text must not change. */
+const TRANSFER_PREFIX = 'leadership transfer: ';
+
+/** The `cause` in the record of a leader that has transferred leadership for `reason`. */
+export function describeTransfer(reason: string): string {
+  return `${TRANSFER_PREFIX}${reason}`;
+}
+
+/** The inverse of `describeTransfer`. Any other cause is returned as it is. */
+export function transferReasonOf(cause: string): string {
+  return cause.replace(TRANSFER_PREFIX, '');
+}

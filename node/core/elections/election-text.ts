@@ -1,6 +1,6 @@
 /** Explains an election in words, from the records of one server or of several. */
 import { isGreaterVote, type Vote } from '../zab/election/vote.ts';
-import type { CatchUp, ElectionRecord } from './election-record.ts';
+import { type CatchUp, type ElectionRecord, transferReasonOf } from './election-record.ts';
 
 /** For example, `server 3`. */
 export type NameOf = (sid: number) => string;
@@ -19,7 +19,7 @@ export function explainOutcome(
     return `${name(leader)} took over: a reconfiguration designated it`;
   if (handover !== undefined) {
     const former = witnesses.find(({ sid, formerLeader }) => sid === formerLeader);
-    const reason = former ? ` (${former.cause.replace('leadership transfer: ', '')})` : '';
+    const reason = former ? ` (${transferReasonOf(former.cause)})` : '';
     const from = handover.formerLeader === null ? 'the last leader' : name(handover.formerLeader);
     return `${name(leader)} took over: ${from} transferred leadership to it${reason}`;
   }

@@ -7,6 +7,12 @@ import type { Notification } from './election/vote.ts';
 import type { TxnRecord } from './journal-record.ts';
 import type { ZabMessage } from './messages.ts';
 
+/**
+ * Why a leader transfers leadership. `request`: it is stopping, its board or data is unhealthy, or
+ * an operator has asked. `preference`: it is outside the preferred failure domain.
+ */
+export type TransferCause = 'request' | 'preference' | 'reconfiguration';
+
 export type Input =
   /** Recovery is complete: start an election. */
   | { readonly type: 'start' }
@@ -76,10 +82,11 @@ export type Input =
   | { readonly type: 'resign'; readonly reason: string }
   /**
    * Transfer leadership, and do not lead again before `untilMs`. The eligible peer with the lowest
-   * value in `ranks` is preferred; the default rank is 0.
+   * value in `ranks` is preferred; the default rank is 0. `reason` is only for people.
    */
   | {
       readonly type: 'transferLeadership';
+      readonly cause: TransferCause;
       readonly reason: string;
       readonly untilMs: number;
       readonly ranks?: ReadonlyMap<number, number>;

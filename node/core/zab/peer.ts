@@ -402,7 +402,7 @@ export class ZabPeer {
       case 'transferLeadership':
         if (this.leader === null) return;
         this.candidacy.decline(input.untilMs);
-        return this.leader.transferLeadership(input.reason, input.ranks ?? new Map());
+        return this.leader.transferLeadership(input);
       case 'boardDegraded':
         this.candidacy.boardDegraded = input.isDegraded;
         return this.restartElectionIfEligible();
@@ -849,7 +849,8 @@ export class ZabPeer {
 
   private leaveRole(reason: string): void {
     const silenceMs = this.learner?.monitor.silenceMs ?? null;
-    this.elections.begin(reason, this.isServing ? this.leaderSid : null, silenceMs);
+    const isHandover = this.leader?.hasHandedOver ?? false;
+    this.elections.begin(reason, this.isServing ? this.leaderSid : null, silenceMs, isHandover);
     this.undialable.endAttempt(this.learner?.hasDialed ?? true, this.isServing);
     if (this.isServing) {
       this.candidacy.onLeaderFound();

@@ -19,7 +19,7 @@ import { checkLimits, type Limits, limitsFor } from '../../core/limits.ts';
 import { checkSessionTiming } from '../../core/session-timing.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import { DEFAULT_WINDOW_LIMITS, extendedWindow } from '../../core/zab/history.ts';
-import type { Input } from '../../core/zab/inputs.ts';
+import type { Input, TransferCause } from '../../core/zab/inputs.ts';
 import { LAGGING } from '../../core/zab/leader/catch-up.ts';
 import type { BoardsMessage } from '../../core/zab/messages.ts';
 import { observerSlowdown } from '../../core/zab/observers.ts';
@@ -326,10 +326,10 @@ export class PeerRuntime {
   }
 
   /** Transfers leadership if this server is the leader. It stays in the ensemble as a follower. */
-  transferLeadership(reason: string): void {
+  transferLeadership(reason: string, cause: TransferCause = 'request'): void {
     if (!this.zab.canTransferLeadership || this.isHalted) return;
     const untilMs = this.options.clock.monotonicMs() + TRANSFER_HOLDOFF_MS;
-    this.step({ type: 'transferLeadership', reason, untilMs, ranks: this.boards.ranks() });
+    this.step({ type: 'transferLeadership', cause, reason, untilMs, ranks: this.boards.ranks() });
   }
 
   /**

@@ -8,6 +8,7 @@ import { describePowerSupply } from '../../../firmware-host/signals/signal-forma
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { DataStatus } from '../../core/boards/self-care.ts';
+import type { TransferCause } from '../../core/zab/inputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import { DivergenceGuard } from '../../storage/replica/divergence-guard.ts';
 import type { Replica } from '../../storage/replica/replica.ts';
@@ -44,6 +45,7 @@ interface WiredRuntime extends MonitoredServer {
   readonly leaderService: LeaderService | null;
   readonly dataStatus: DataStatus;
   readonly dialRefusals: readonly string[];
+  transferLeadership(reason: string, cause?: TransferCause): void;
   stop(): Promise<void>;
 }
 
@@ -122,7 +124,7 @@ export class PeerWiring {
       voters: { config, zab, clock, log, leaderService: () => runtime.leaderService },
       data: () => runtime.dataStatus,
       dialCheck: () => net()?.dialCheck,
-      transferLeadership: (reason) => runtime.transferLeadership(reason),
+      transferLeadership: (reason, cause) => runtime.transferLeadership(reason, cause),
       toLeader: (message) => runtime.step({ type: 'toLeader', message }),
       send: (link, message) => net()?.send(link, message),
       onChange: (view) => hooks.onBoards?.(view),

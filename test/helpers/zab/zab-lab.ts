@@ -233,7 +233,7 @@ export class ZabLab {
 
   /** Requests that the peer give up leadership. */
   requestStepDown(sid: number, type: 'resign' | 'transferLeadership'): void {
-    this.input(this.node(sid), { type, reason: 'asked to', untilMs: this.nowMs });
+    this.input(this.node(sid), { type, cause: 'request', reason: 'asked to', untilMs: this.nowMs });
   }
 
   input(node: LabNode, input: Input): void {

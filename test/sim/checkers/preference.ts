@@ -6,7 +6,6 @@
  * - Once the faults are healed, the leader is in the domain within 90 s, or ten minutes later if
  *   the voters there must wait or a transfer has failed. It then stays.
  */
-import { isPreferenceReason } from '../../../node/core/boards/leader-preference.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
@@ -44,7 +43,7 @@ export class Preference implements Checker {
   onZabStep(board: SimBoard, input: Input, outputs: readonly Output[]): void {
     const { sid, clock, peer } = board;
     if (input.type === 'boardDegraded') this.excusedSids.add(sid);
-    if (input.type === 'transferLeadership' && isPreferenceReason(input.reason))
+    if (input.type === 'transferLeadership' && input.cause === 'preference')
       this.checkTransfer(board, outputs);
     for (const output of outputs) {
       if (output.type === 'stopProposing') this.excusedSids.add(sid);

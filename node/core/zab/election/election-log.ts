@@ -15,6 +15,7 @@ type Start = Pick<ElectionRecord, 'cause' | 'formerLeader' | 'detectionMs'>;
 /** An election that has not ended yet. */
 interface Pending extends Start {
   readonly sinceMs: number;
+  readonly isHandover: boolean;
   retries: number;
   retryCause: string;
   /** The latest epoch that is known to have had a leader before this peer could take part. */
@@ -36,6 +37,8 @@ export class ElectionLog {
   /** Oldest first. */
   readonly records: ElectionRecord[] = [];
   private readonly ctx: ZabContext;
+  /** Not a field of the records, because those are sent to other servers and to the web UI. */
+  private readonly handovers = new WeakSet<ElectionRecord>();
   private attempt = new Attempt();
   private current: Pending | null = null;
 
@@ -48,8 +51,18 @@ export class ElectionLog {
     return this.current;
   }
 
+  /** Whether the election began because this peer gave up leadership of its own accord. */
+  isHandover(record: ElectionRecord): boolean {
+    return this.handovers.has(record);
+  }
+
   /** Call whenever this peer leaves a role, whether it has served in it or not. */
-  begin(cause: string, formerLeader: number | null, silenceMs: number | null): void {
+  begin(
+    cause: string,
+    formerLeader: number | null,
+    silenceMs: number | null,
+    isHandover: boolean,
+  ): void {
     const { nowMs: sinceMs, history } = this.ctx;
     this.attempt = new Attempt();
     if (this.current !== null) {
@@ -59,7 +72,7 @@ export class ElectionLog {
     }
     const detectionMs = silenceMs === null ? null : Math.round(silenceMs);
     const progress = { retries: 0, retryCause: '', establishedEpoch: history.currentEpoch };
-    this.current = { cause, formerLeader, detectionMs, sinceMs, ...progress };
+    this.current = { cause, formerLeader, detectionMs, sinceMs, isHandover, ...progress };
   }
 
   /** Call when a voter begins to vote. `own` is null if it has lost its data. */
@@ -94,7 +107,7 @@ export class ElectionLog {
   end(leader: number, epoch: number, catchUp: CatchUp | null): void {
     if (this.current === null) return;
     const { config, nowMs } = this.ctx;
-    const { sinceMs, establishedEpoch, ...start } = this.current;
+    const { sinceMs, isHandover, establishedEpoch, ...start } = this.current;
     const { decidedMs, ...attempt } = this.attempt;
     const isWitness = leader === config.sid || attempt.outcome === 'transfer';
     const record = {
@@ -109,6 +122,7 @@ export class ElectionLog {
       votingMs: Math.round((decidedMs ?? nowMs) - sinceMs),
       syncMs: Math.round(nowMs - (decidedMs ?? nowMs)),
     };
+    if (isHandover) this.handovers.add(record);
     if (this.records.push(record) > ELECTIONS_MAX) this.records.shift();
     this.current = null;
   }

@@ -7,6 +7,7 @@
  * only voters, each on its current connection.
  */
 
+import { describeTransfer } from '../../elections/election-record.ts';
 import { failInvariant, invariant } from '../../invariant.ts';
 import { COUNTER_MAX, counterOf, epochOf, formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
 import { EpochQuorum, recordAcknowledged } from '../amnesia.ts';
@@ -29,7 +30,11 @@ import { chooseEpoch, startEpoch } from './epoch-choice.ts';
 import { IdAgreement } from './id-agreement.ts';
 import { JournalStall } from './journal-stall.ts';
 import { LeaderHeartbeat } from './leader-heartbeat.ts';
-import { chooseSuccessor, LeadershipTransfer } from './leadership-transfer.ts';
+import {
+  chooseSuccessor,
+  LeadershipTransfer,
+  type TransferRequest,
+} from './leadership-transfer.ts';
 import {
   LearnerHandler,
   learnerRejection,
@@ -43,7 +48,6 @@ import { sendDifference } from './sync-plan.ts';
 
 type Phase = 'discovery' | 'synchronization' | 'broadcast';
 
-const NO_RANKS: ReadonlyMap<number, number> = new Map();
 const RECONFIGURED = 'a reconfiguration has removed, demoted or moved this server';
 
 export class Leader {
@@ -69,6 +73,8 @@ export class Leader {
   /** Whether a quorum with this peer's ensemble id elected it: see `isOutsider`. */
   private readonly isElectedByMembers: boolean;
   abandonReason: string | null = null;
+  /** It abandons its role of its own accord: by a transfer, or because its journal is stalled. */
+  hasHandedOver = false;
   /** Whether every learner reports the results of interrupted writes. A client may move to any. */
   canReplay = true;
   /** Null unless dynamic reconfiguration is enabled. */
@@ -312,17 +318,17 @@ export class Leader {
     return this.heartbeat.hasQuorum(others) ? fault : null;
   }
 
-  /** Starts a leadership transfer; nothing may be proposed afterwards. `ranks`: see inputs.ts. */
-  transferLeadership(reason: string, ranks: ReadonlyMap<number, number>): void {
+  /** Starts a leadership transfer; nothing may be proposed afterwards. */
+  transferLeadership(request: TransferRequest): void {
     if (this.phase !== 'broadcast' || isOnlyVoter(this.ctx)) return;
-    this.startTransfer(reason, ranks);
+    this.startTransfer(request);
     this.transfer?.markUrgent();
   }
 
-  private startTransfer(reason: string, ranks: ReadonlyMap<number, number>): void {
+  private startTransfer(request: TransferRequest): void {
     if (this.transfer !== null) return;
     const onReady = (): void => this.advanceTransfer();
-    this.transfer = new LeadershipTransfer(this.ctx, reason, this.handlers, ranks, onReady);
+    this.transfer = new LeadershipTransfer(this.ctx, request, this.handlers, onReady);
     this.advanceTransfer();
   }
 
@@ -337,11 +343,14 @@ export class Leader {
   private advanceTransfer(): void {
     const { transfer } = this;
     if (this.abandonReason !== null || transfer?.advance(this.lastProposed) !== true) return;
-    this.abandonReason = `leadership transfer: ${transfer.reason}`;
+    this.abandonReason = describeTransfer(transfer.reason);
+    this.hasHandedOver = true;
   }
 
   private checkStall(): void {
-    if (this.isServing) this.abandonReason ??= this.stall.check(this.handlers.values());
+    if (!this.isServing || this.abandonReason !== null) return;
+    this.abandonReason = this.stall.check(this.handlers.values());
+    this.hasHandedOver = this.abandonReason !== null;
   }
 
   private checkQuorum(): void {
@@ -645,7 +654,7 @@ export class Leader {
     const mustStepDown = reconfiguration.mustStepDown(previous) && this.transfer === null;
     // Prefer a leadership transfer. A designated leader has to run discovery, which pauses writes
     // for longer.
-    if (mustStepDown && chooseSuccessor(ctx, handlers, NO_RANKS) === null)
+    if (mustStepDown && chooseSuccessor(ctx, handlers) === null)
       this.designatedLeader = reconfiguration.chooseDesignatedLeader();
     for (const handler of handlers.values()) {
       if (!handler.isForwarding) continue;
@@ -671,7 +680,7 @@ export class Leader {
 
   private stepDown(): void {
     this.ctx.updateRole();
-    this.startTransfer(RECONFIGURED, NO_RANKS);
+    this.startTransfer({ cause: 'reconfiguration', reason: RECONFIGURED });
   }
 
   private drop(handler: LearnerHandler, reason: string): void {

@@ -19,9 +19,9 @@
  * If too few followers support the packets, the leader steps down as soon as one follower has
  * every proposal. An election follows, in which the old leader votes but is not a candidate.
  */
-import { isPreferenceReason } from '../../boards/leader-preference.ts';
 import { counterOf, EPOCH_MAX, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
+import type { TransferCause } from '../inputs.ts';
 import type { Successor } from '../messages.ts';
 import { SuccessorLink } from '../successor-link.ts';
 import type { LearnerHandler } from './learner-handler.ts';
@@ -36,8 +36,16 @@ const URGENT_PREPARE_MS = 250;
 /** The leader steps down this long after it stops proposing, even if no follower has caught up. */
 const CATCH_UP_MS = 1000;
 
+export interface TransferRequest {
+  readonly cause: TransferCause;
+  readonly reason: string;
+  /** See inputs.ts. */
+  readonly ranks?: ReadonlyMap<number, number>;
+}
+
 export class LeadershipTransfer {
   readonly reason: string;
+  private readonly cause: TransferCause;
   private readonly ctx: ZabContext;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
   /** The successor, or null if an election must choose the next leader. */
@@ -55,12 +63,12 @@ export class LeadershipTransfer {
   /** `onReady` is called once this peer's promise is durable and it has dialed the successor. */
   constructor(
     ctx: ZabContext,
-    reason: string,
+    { cause, reason, ranks }: TransferRequest,
     handlers: ReadonlyMap<number, LearnerHandler>,
-    ranks: ReadonlyMap<number, number>,
     onReady: () => void,
   ) {
     this.ctx = ctx;
+    this.cause = cause;
     this.reason = reason;
     this.handlers = handlers;
     this.dueMs = ctx.nowMs + PREPARE_MS;
@@ -85,7 +93,7 @@ export class LeadershipTransfer {
   /** Call on each request. One that follows a request for the preferred domain hurries it. */
   markUrgent(): void {
     this.requests += 1;
-    if (this.requests === 1 && isPreferenceReason(this.reason)) return;
+    if (this.requests === 1 && this.cause === 'preference') return;
     if (!this.hasStoppedProposing)
       this.dueMs = Math.min(this.dueMs, this.ctx.nowMs + URGENT_PREPARE_MS);
   }
@@ -156,7 +164,7 @@ export class LeadershipTransfer {
 export function chooseSuccessor(
   ctx: ZabContext,
   handlers: ReadonlyMap<number, LearnerHandler>,
-  ranks: ReadonlyMap<number, number>,
+  ranks: ReadonlyMap<number, number> = new Map(),
 ): Successor | null {
   const { members, configurations } = ctx;
   const { verifier, sid } = ctx.config;

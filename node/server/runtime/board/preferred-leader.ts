@@ -12,9 +12,6 @@ import { voterListOf } from '../../../core/zab/voter-list.ts';
 import type { KnownBoards } from './known-boards.ts';
 import type { BoardReportsOptions } from './report-options.ts';
 
-/** The causes with which a leader gives up its role of its own accord. */
-const HANDOVER_CAUSE = /^(leadership transfer:|the journal has been stalled)/;
-
 type Condition = Pick<BoardSummary, 'sid' | 'health' | 'dataProblem'>;
 
 export class PreferredLeader {
@@ -70,7 +67,7 @@ export class PreferredLeader {
     if (zab.leading === null || this.isInside) return;
     const isBusy = this.turn.isTaken(nowMs, znode) || this.areMembersChanging;
     const reason = rules.decide(nowMs, { verifier: zab.verifier, followers, isBusy });
-    if (reason !== null) transferLeadership?.(reason);
+    if (reason !== null) transferLeadership?.(reason, 'preference');
   }
 
   private get isInside(): boolean {
@@ -102,11 +99,12 @@ export class PreferredLeader {
   }
 
   private recordHandovers(rules: LeaderPreference): void {
-    const { records } = this.options.zab.elections;
+    const { elections } = this.options.zab;
+    const { records } = elections;
     const seen = this.lastElection === undefined ? -1 : records.indexOf(this.lastElection);
-    for (const { sid, formerLeader, cause, outcome } of records.slice(seen + 1)) {
-      if (formerLeader === sid && HANDOVER_CAUSE.test(cause))
-        rules.recordHandover(this.known.nowMs, outcome === 'transfer');
+    for (const record of records.slice(seen + 1)) {
+      if (elections.isHandover(record))
+        rules.recordHandover(this.known.nowMs, record.outcome === 'transfer');
     }
     this.lastElection = records.at(-1);
   }

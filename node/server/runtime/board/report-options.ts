@@ -8,6 +8,7 @@ import type { DataStatus } from '../../../core/boards/self-care.ts';
 import type { ServerStats } from '../../../core/boards/server-stats.ts';
 import type { CertificateExpiry } from '../../../core/certificate-expiry.ts';
 import type { Clock } from '../../../core/clock.ts';
+import type { TransferCause } from '../../../core/zab/inputs.ts';
 import type { ZabMessage } from '../../../core/zab/messages.ts';
 import type { ZabPeer } from '../../../core/zab/peer.ts';
 import type { Zxid } from '../../../core/zxid.ts';
@@ -58,7 +59,7 @@ export interface BoardReportsOptions {
   readonly stats?: (() => ServerStats) | undefined;
   readonly dialCheck?: () => DialCheck | undefined;
   readonly voters: VoterParts;
-  readonly transferLeadership?: (reason: string) => void;
+  readonly transferLeadership?: (reason: string, cause?: TransferCause) => void;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
   readonly onChange: (view: EnsembleView) => void;

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  describeTransfer,
   ELECTIONS_MAX,
   type ElectionRecord,
+  transferReasonOf,
   VOTES_MAX,
 } from '../../../../node/core/elections/election-record.ts';
 import {
@@ -109,11 +111,38 @@ test('a degraded board declines, and only its own record knows why', () => {
 
 test('a transfer has a reason and no votes', () => {
   const { cluster, tell } = startCluster(3);
-  cluster.input(cluster.node(3), { type: 'transferLeadership', reason: '84 °C', untilMs: 1e9 });
+  cluster.input(cluster.node(3), {
+    type: 'transferLeadership',
+    cause: 'request',
+    reason: '84 °C',
+    untilMs: 1e9,
+  });
   cluster.wait(3000);
   const { summary, diagram } = tell();
   assert.match(summary, /^Server [12] took over: server 3 transferred leadership to it \(84 °C\)/);
   assert.equal(diagram, null);
+});
+
+test('the cause of a transfer is written and read as in release 0.7.0', () => {
+  const cause = 'leadership transfer: picket.leader.prefer is site=home';
+  assert.equal(describeTransfer('picket.leader.prefer is site=home'), cause);
+  assert.equal(transferReasonOf(cause), 'picket.leader.prefer is site=home');
+  const stall = 'the journal has been stalled for 300 ms';
+  assert.equal(transferReasonOf(stall), stall);
+});
+
+test('only a leader that transfers leadership has handed over, whatever the reason says', () => {
+  for (const type of ['transferLeadership', 'resign'] as const) {
+    const { cluster, settle, lastOf } = startCluster(3);
+    const reason = 'leadership transfer: asked';
+    cluster.input(cluster.node(3), { type, cause: 'request', reason, untilMs: 0 });
+    cluster.wait(3000);
+    settle();
+    assert.deepEqual(
+      [1, 2, 3].map((sid) => cluster.node(sid).peer?.elections.isHandover(lastOf(sid))),
+      [false, false, type === 'transferLeadership'],
+    );
+  }
 });
 
 test('a server that returns has joined, and knows nothing about the votes', () => {

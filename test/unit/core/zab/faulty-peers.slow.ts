@@ -61,7 +61,8 @@ class FaultyPeers {
       this.send({ type: 'ack', zxid: makeZxid(peer.epoch, 0) });
       this.broadcast();
     }
-    if (prng.oneIn(2)) this.step({ type: 'transferLeadership', reason: 'asked', untilMs: 0 });
+    if (prng.oneIn(2))
+      this.step({ type: 'transferLeadership', cause: 'request', reason: 'asked', untilMs: 0 });
     this.send({ type: 'ack', zxid: makeZxid(peer.history.acceptedEpoch, 0) });
     this.broadcast();
   }

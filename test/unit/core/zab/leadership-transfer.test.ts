@@ -16,6 +16,7 @@ function startLeader(options: DriverOptions = {}): PeerDriver {
 function transfer(driver: PeerDriver, durationMs = 5000): string[] {
   return driver.step({
     type: 'transferLeadership',
+    cause: 'request',
     reason: 'shutdown',
     untilMs: driver.nowMs + durationMs,
   });

@@ -146,7 +146,7 @@ describe('a reconfiguring leader', () => {
       return driver.advance(0).includes('no more proposals');
     };
     assert.equal(isStoppedAfter(1000), false);
-    driver.step({ type: 'transferLeadership', reason: 'stopping', untilMs: 0 });
+    driver.step({ type: 'transferLeadership', cause: 'request', reason: 'stopping', untilMs: 0 });
     assert.equal(isStoppedAfter(250), true);
   });
 
