@@ -71,9 +71,15 @@ export class EpochQuorum {
   }
 }
 
-/** Whether the sender or its candidate has transactions, which rules out a first start. */
-export function reportsTransactions(notification: Notification): boolean {
-  return notification.zxid > 0;
+/**
+ * Stops assuming a first start if a voter or its candidate has transactions. Returns whether this
+ * notification has ended the assumption.
+ */
+export function ruleOutFirstStart(ctx: ZabContext, from: number, { zxid }: Notification): boolean {
+  const reportsTransactions = zxid > 0 && ctx.config.verifier.isParticipant(from);
+  if (!ctx.assumesFirstStart || !reportsTransactions) return false;
+  ctx.assumesFirstStart = false;
+  return true;
 }
 
 /** On a first start, returns the record that gives an empty peer its vote as it joins an epoch. */

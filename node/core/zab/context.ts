@@ -2,6 +2,7 @@
 import { invariant, type LogFields } from '../invariant.ts';
 import { formatZxid, type Zxid } from '../zxid.ts';
 import { Affiliations } from './election/affiliations.ts';
+import type { Notification } from './election/vote.ts';
 import { type HeartbeatConfig, Heartbeats } from './heartbeats.ts';
 import type { History, WindowLimits } from './history.ts';
 import { type EnsembleId, EnsembleIdentity } from './identity.ts';
@@ -224,6 +225,19 @@ export class ZabContext {
     return this.history.hasVote || this.assumesFirstStart;
   }
 
+  /** False if this peer has lost the right to vote, or its tree may be corrupt. */
+  get mayLead(): boolean {
+    return this.mayVote && !this.mustResync;
+  }
+
+  /** Includes the voters of a pending reconfiguration that another peer has reported. */
+  isVoter(sid: number): boolean {
+    return (
+      this.config.verifier.isParticipant(sid) ||
+      this.configurations?.reported?.verifier.isParticipant(sid) === true
+    );
+  }
+
   get neverVotes(): boolean {
     return this.config.isObserver && this.config.mayBePromoted !== true;
   }
@@ -266,6 +280,20 @@ export class ZabContext {
   send(link: number, message: ZabMessage): void {
     this.rules.checkSend(message);
     this.outputs.push({ type: 'send', link, message });
+  }
+
+  /** Sends `vote` on the election port, with the fields that Picket adds to every notification. */
+  notify(to: number, vote: Notification): void {
+    const ensemble = this.identity.current;
+    const pending = this.configurations?.pending;
+    const timeout = this.heartbeats.raised;
+    const notification = {
+      ...vote,
+      ...(timeout && { timeout }),
+      ...(ensemble && { ensemble }),
+      ...(pending && { pendingConfig: pending.text }),
+    };
+    this.outputs.push({ type: 'notify', to, notification });
   }
 
   close(link: number, reason: string): void {

@@ -15,13 +15,14 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     name: 'announced-peer-leaves-the-quorum',
     description: 'a dying gasp shrinks the quorum size until the server is seen again',
     file: 'core/zab/peer',
-    from: 'this.markLost(sid);\n    if (this.learner?.leader === sid)',
+    from: 'this.electorate.markLost(sid);\n    if (this.learner?.leader === sid)',
     to:
-      'this.markLost(sid);\n    const { verifier } = this.ctx.config;\n' +
+      'this.electorate.markLost(sid);\n    const { verifier } = this.ctx.config;\n' +
+      '    const lost = this.electorate.disconnectedSids;\n' +
       '    const ended = (this.ended ??= new Set()).add(sid);\n' +
       '    verifier.containsQuorum = (sids) => {\n' +
       '      const all = [...verifier.participants];\n' +
-      'const left = all.filter((it) => !ended.has(it) || !this.disconnectedSids.has(it));\n' +
+      'const left = all.filter((it) => !ended.has(it) || !lost.has(it));\n' +
       '      return all.filter((it) => sids.has(it)).length * 2 > left.length;\n' +
       '    };\n    if (this.learner?.leader === sid)',
     narrow: falseGasps,
@@ -45,9 +46,9 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     name: 'announced-peer-never-heard-again',
     description: "a live server's votes are ignored after a false dying gasp",
     file: 'core/zab/peer',
-    from: 'this.markLost(sid);\n    if (this.learner?.leader === sid)',
+    from: 'this.electorate.markLost(sid);\n    if (this.learner?.leader === sid)',
     to:
-      'this.markLost(sid);\n    const hear = this.notification.bind(this);\n' +
+      'this.electorate.markLost(sid);\n    const hear = this.notification.bind(this);\n' +
       '    this.notification = (from, it) => (from === sid ? undefined : hear(from, it));\n' +
       '    if (this.learner?.leader === sid)',
     narrow: onlyFalseGasps,

@@ -12,6 +12,13 @@ import { withCandidates } from './joint-verifier.ts';
 /** The longest resend interval, as a multiple of the initial one. */
 const RESEND_FACTOR = 10;
 
+interface Receiver {
+  readonly state: PeerState;
+  readonly isServing: boolean;
+  /** False for a LOOKING peer that only probes, or has not started. */
+  readonly isElecting: boolean;
+}
+
 export class ConfigExchange {
   private readonly ctx: ZabContext;
   private readonly configurations: Configurations;
@@ -47,8 +54,25 @@ export class ConfigExchange {
     };
   }
 
-  /** Returns whether the election must start again, because its voters have changed. */
-  learn({ config, pendingConfig }: Notification, isElecting: boolean): boolean {
+  /** Returns whether the election or probe must start again, because its voters have changed. */
+  receive(from: number, notification: Notification, isTrusted: boolean, peer: Receiver): boolean {
+    const { ctx } = this;
+    const { state, isServing, isElecting } = peer;
+    // A voter that has a leader needs no separate notice: its response carries its configuration.
+    const responds = state !== PeerState.looking && ctx.isVoter(ctx.config.sid);
+    const notice = responds ? null : this.noticeFor(from, notification);
+    if (notice !== null) ctx.notify(from, notice);
+    if (!isTrusted) return false;
+    this.configurations.recordRaisedVersion(notification.config);
+    const mayEcho = isElecting && !ctx.isVoter(ctx.config.sid);
+    const echo = mayEcho ? this.echoFor(from, notification) : null;
+    if (echo !== null) ctx.notify(from, echo);
+    // A learner gets each reconfiguration from its leader.
+    const isLearner = state === PeerState.following || state === PeerState.observing;
+    return !isLearner && !isServing && this.learn(notification, isElecting);
+  }
+
+  private learn({ config, pendingConfig }: Notification, isElecting: boolean): boolean {
     const isAdopted = this.configurations.adopt(config);
     if (!isElecting || pendingConfig === undefined) return isAdopted;
     return this.configurations.recordReported(pendingConfig) || isAdopted;
@@ -61,7 +85,7 @@ export class ConfigExchange {
    * vote. The server counts the echo if this peer is one of its voters. Otherwise it responds to
    * the echo, so echoes are rate-limited to prevent a message loop.
    */
-  echoFor(from: number, notification: Notification): Notification | null {
+  private echoFor(from: number, notification: Notification): Notification | null {
     const { nowMs, config, mayVote } = this.ctx;
     const { state, leader, zxid, peerEpoch, electionEpoch, boot } = notification;
     const isZooKeeperVoter = boot === undefined && config.verifier.isParticipant(from);
@@ -80,7 +104,7 @@ export class ConfigExchange {
    * due. It is not a vote, so a Picket server does not respond. A ZooKeeper server may respond, so
    * these notifications are rate-limited to prevent a message loop.
    */
-  noticeFor(from: number, { state, config }: Notification): Notification | null {
+  private noticeFor(from: number, { state, config }: Notification): Notification | null {
     const { nowMs } = this.ctx;
     if (state !== PeerState.looking || from < 0 || !this.configurations.isOutdated(config)) {
       return null;
