@@ -8,6 +8,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { KNOWN_KEYS } from '../../node/common/config/keys/known-keys.ts';
+import { KEY_ROWS } from '../../node/common/config/keys/picket-keys.ts';
+import { readPicketKeys } from '../../node/common/config/keys/picket-values.ts';
+import { Findings, Settings } from '../../node/common/config/settings.ts';
 import { FOUR_LETTER_WORDS } from '../../node/server/admin/words/four-letter.ts';
 import { exitCodeTable } from '../../node/server/runtime/exit-codes.ts';
 import {
@@ -150,6 +153,32 @@ describe('the reference tables', () => {
       listed,
       supported.map(({ name }) => (name.endsWith('.') ? `${name}N` : name)),
     );
+  });
+
+  it("give the default, range, unit and choices of each of Picket's own keys", () => {
+    const rows = rowsOf(readFile('docs/reference/configuration.md').text, 'key');
+    const empty = new Settings('', '', new Findings());
+    const defaults: Record<string, unknown> = readPicketKeys(empty, Number.POSITIVE_INFINITY);
+    for (const [key, { min, positiveMin = min, max, unit, choices }] of KEY_ROWS) {
+      const [, listed = '', description = ''] =
+        rows.find(([it]) => codesIn(it).includes(key)) ?? [];
+      const isClosedPort = defaults[key] === 0 && max === 65_535;
+      const fallback = isClosedPort ? '' : [defaults[key]].flat().join(' ');
+      const literals = [...codesIn(listed), ...(listed.match(/\d[\d.]*/g) ?? [])];
+      if (fallback === '')
+        assert.doesNotMatch(listed, /^([\d.]+|`[^`]*`)$/, `${key} has no default`);
+      else assert.ok(literals.includes(fallback), `${key}: the default should be ${fallback}`);
+      if (choices !== undefined) {
+        const words = new Set(codesIn(listed + description));
+        assert.deepEqual([key, ...[...words].sort()], [key, ...[...choices].sort()]);
+      }
+      if (max === undefined) continue;
+      const bounds =
+        max === Number.MAX_SAFE_INTEGER ? `at least ${min}` : `${positiveMin} to ${max}`;
+      const range = [bounds, unit?.replace('milliseconds', 'ms') ?? []].flat().join(' ');
+      const pattern = new RegExp(`(^| )${range}(?!\\w)`);
+      assert.match(description, pattern, `${key}: the description should say "${range}"`);
+    }
   });
 
   it('list exactly the exit codes, with the same wording', () => {

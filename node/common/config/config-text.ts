@@ -6,6 +6,8 @@ import {
   verifierOf,
 } from '../../core/zab/membership/configuration.ts';
 import { MajorityVerifier, type QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
+import { hasTrait } from './keys/key-traits.ts';
+import { findUnmetNeed } from './keys/picket-values.ts';
 import { offersClientTls } from './keys/secure-port-keys.ts';
 import type { PeerConfig } from './peer-config.ts';
 
@@ -29,18 +31,18 @@ export function sharedSettings(config: PeerConfig): SharedSettings {
   const { logins, mqtt, containers } = config;
   const presence = (value: unknown): string => (value ? SET : NOT_SET);
   const members = configText(config).split('\n').slice(0, -1);
+  const compared = Object.entries(config.keys)
+    .filter(([key]) => hasTrait(key, 'compared') && !findUnmetNeed(key, config.keys))
+    .map(([key, value]) => [key, value ?? NOT_SET]);
   const entries = Object.entries({
     tickTime: config.tickTimeMs,
     initLimit: config.initLimitTicks,
     syncLimit: config.syncLimitTicks,
     'jute.maxbuffer': config.juteMaxBufferBytes,
     reconfigEnabled: config.reconfigEnabled,
-    'picket.repair': config.repair.isEnabled,
-    'picket.voters': config.voters.max || 'off',
-    'picket.leader.prefer': config.preferredDomain ?? NOT_SET,
+    ...Object.fromEntries(compared),
     extendedTypesEnabled: config.extendedTypesEnabled,
     'picket.cluster.keyFile': presence(config.clusterKeyFile),
-    'picket.cluster.tls': config.clusterTls,
     sslQuorum,
     portUnification,
     'quorum.auth.enableSasl': sasl !== 'off',
@@ -51,7 +53,6 @@ export function sharedSettings(config: PeerConfig): SharedSettings {
     enforceQuota: config.enforceQuota,
     'multiAddress.enabled': config.multiAddressEnabled,
     'znode.container.maxNeverUsedIntervalMs': containers.neverUsedMs,
-    'picket.host.port': config.host.port,
     clientPort: presence(config.clientPort),
     secureClientPort: presence(config.secureClientPort),
     'client.portUnification': config.clientPortUnification,
@@ -65,11 +66,6 @@ export function sharedSettings(config: PeerConfig): SharedSettings {
     'picket.mqtt.url': presence(mqtt),
     ...(mqtt && {
       'picket.mqtt.publish': mqtt.publishesAll ? 'all' : 'not all',
-      'picket.mqtt.values': mqtt.publishesValues === true,
-      'picket.mqtt.locks': mqtt.publishesLocks === true,
-      'picket.mqtt.catchUp': mqtt.servesCatchUp === true,
-      'picket.mqtt.fastFailover': mqtt.hasFastFailover === true,
-      'picket.mqtt.homeAssistant': mqtt.homeAssistantPrefix !== undefined,
       'picket.mqtt.loginFile': presence(mqtt.writes?.loginFile),
     }),
   });

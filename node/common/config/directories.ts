@@ -20,8 +20,7 @@ const VOLATILE_PATHS = ['/tmp', '/run', '/var/run', '/dev/shm'];
 const CONTROL_ESCAPE = /(?<!\\)(?:\\\\)*\\[tnrf]/;
 const DROPPED_BACKSLASH = /(?<!\\)(?:\\\\)*\\[^\\utnrf]/;
 
-export function readDirectories(settings: Settings): Directories {
-  const isTrial = settings.boolean('picket.trial', false);
+export function readDirectories(settings: Settings, isTrial: boolean): Directories {
   const dataDir = readDirectory(settings, 'dataDir', isTrial);
   if (dataDir === undefined && !settings.isInvalid('dataDir')) {
     settings.problem('dataDir', `is not set; ${remedyForDataDir(settings)}`);

@@ -10,29 +10,22 @@ import { availableMemory } from './available-memory.ts';
 import { ConfigError, WHOLE_FILE_KEY } from './config-error.ts';
 import { readDirectories } from './directories.ts';
 import { readAccess } from './keys/access-keys.ts';
-import { readDomains, readPreferredDomain } from './keys/domain-keys.ts';
+import { readDomains } from './keys/domain-keys.ts';
 import { readFaults } from './keys/fault-keys.ts';
-import { checkHostPort, readHost } from './keys/host-keys.ts';
+import { checkHostPort } from './keys/host-keys.ts';
 import { readHttp } from './keys/http-keys.ts';
 import { checkSaslUsers } from './keys/login-keys.ts';
 import { readMetrics } from './keys/metrics-keys.ts';
 import { readMqtt } from './keys/mqtt-keys.ts';
 import { checkMqttWrites } from './keys/mqtt-write-keys.ts';
 import { checkQuorumJaas, readPeerSecurity } from './keys/peer-security-keys.ts';
-import {
-  readElectionPause,
-  readFlash,
-  readHeartbeats,
-  readJournalConfig,
-  readMemoryLimits,
-} from './keys/picket-keys.ts';
-import { readPower, readSupervisorPort } from './keys/power-keys.ts';
+import { checkMemoryLimits, readHeartbeats, readPicketKeys } from './keys/picket-values.ts';
+import { readPower } from './keys/power-keys.ts';
 import { checkJaasFile, readSasl } from './keys/sasl-keys.ts';
 import { readSecurePort } from './keys/secure-port-keys.ts';
-import { checkSelfCare, readRepair, readVoters } from './keys/self-care-keys.ts';
-import { readSupplies } from './keys/supply-keys.ts';
+import { checkSelfCare, readVoters } from './keys/self-care-keys.ts';
 import { readThrottles } from './keys/throttle-keys.ts';
-import { Password, readTlsKeys } from './keys/tls-keys.ts';
+import { readTlsKeys } from './keys/tls-keys.ts';
 import { reportUnusedKeys } from './keys/unused-keys.ts';
 import {
   readClientLimits,
@@ -51,9 +44,9 @@ import {
   readMembership,
 } from './membership.ts';
 import { type Machine, type OwnSid, type ReadText, readOwnSid } from './my-id.ts';
+import { Password } from './password.ts';
 import type { PeerConfig, ServerSpec } from './peer-config.ts';
 import { checkSecrets } from './secret-checks.ts';
-import { CLUSTER_KEY, SECOND_CLUSTER_KEY } from './secret-file.ts';
 import { Findings, Settings } from './settings.ts';
 import {
   findWithExtension,
@@ -117,7 +110,9 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   const { readText } = options;
   const findings = new Findings();
   const settings = new Settings(options.file, text, findings);
-  const { dataDir, dataLogDir } = readDirectories(settings);
+  const memoryBytes = availableMemory();
+  const keys = readPicketKeys(settings, memoryBytes);
+  const { dataDir, dataLogDir } = readDirectories(settings, keys['picket.trial']);
   const standaloneEnabled = settings.boolean('standaloneEnabled', true);
   const reconfigEnabled = settings.flag('reconfigEnabled', false);
   const membership = {
@@ -135,11 +130,10 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   const machine = { readText: readTextIfExists, ...options };
   const ownSid = readOwnSid(settings, membership, dataDir, machine);
   const sid = typeof ownSid === 'number' ? ownSid : 1;
-  const mqtt = readMqtt(settings);
+  const mqtt = readMqtt(settings, keys);
   const self = servers.find((server) => server.sid === ownSid);
   const isOwnLineUnknown = self === undefined && mayHoldOwnSettings(membership);
-  const voters = readVoters(settings);
-  const faults = readFaults(settings);
+  const voters = readVoters(keys);
   const clientListener = readClientListener(settings, self, isOwnLineUnknown);
   const tls = {
     client: readTlsKeys(settings, 'ssl.'),
@@ -148,6 +142,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   const config: PeerConfig = {
     file: options.file,
     fileText: new Password(text),
+    keys,
     dynamicConfigFile: settings.text('dynamicConfigFile'),
     mode: isReplicated ? 'replicated' : 'standalone',
     sid,
@@ -159,28 +154,34 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     domains: readDomains(settings, membership, voters.max > 0, {
       installation: installationOf(text),
     }),
-    preferredDomain: readPreferredDomain(settings),
+    preferredDomain: keys['picket.leader.prefer'],
     reconfigEnabled,
     multiAddressEnabled,
     standaloneEnabled,
     voters,
-    repair: readRepair(settings),
+    repair: { isEnabled: keys['picket.repair'], scrubIntervalMs: keys['picket.scrub.intervalMs'] },
     dataDir,
     dataLogDir,
-    journal: readJournalConfig(settings),
+    journal: {
+      segmentBytes: keys['picket.journal.segmentBytes'],
+      isPacked: keys['picket.journal.packing'],
+      flushIntervalMs: keys['picket.journal.flushIntervalMs'],
+    },
     mayStartEmpty: settings.flag('db.autocreate', true),
     installation: installationOf(text),
     ...(text.startsWith('# Generated by `picket up`') && { isFromUp: true }),
     hasLeft: servers.length === 0 && /^# Before picket leave: \s*server\./m.test(text),
-    ...readMemoryLimits(settings, availableMemory()),
-    heartbeats: readHeartbeats(settings),
-    clusterKeyFile: settings.text(CLUSTER_KEY.key),
-    ...readPeerSecurity(settings, isReplicated),
-    secondClusterKeyFile: settings.text(SECOND_CLUSTER_KEY.key),
+    memoryBytes,
+    treeBytesMax: keys['picket.tree.bytesMax'],
+    watchBytesMax: keys['picket.watches.bytesMax'],
+    heartbeats: readHeartbeats(settings, keys),
+    clusterKeyFile: keys['picket.cluster.keyFile'],
+    ...readPeerSecurity(settings, keys, isReplicated),
+    secondClusterKeyFile: keys['picket.cluster.secondKeyFile'],
     ...readTimeouts(settings, isReplicated),
     localSessions: readLocalSessions(settings, isReplicated),
     readOnlyMode: readReadOnlyMode(settings, isReplicated),
-    electionPauseMs: readElectionPause(settings),
+    electionPauseMs: keys['picket.clients.electionPatienceMs'],
     ...clientListener,
     ...readSecurePort(settings, clientListener.clientPort, self),
     tls,
@@ -194,14 +195,18 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     containers: readContainers(settings),
     mqtt,
     metrics: readMetrics(settings, tls.client),
-    http: readHttp(settings, tls),
-    flash: readFlash(settings),
-    supplies: readSupplies(settings),
-    supervisorPort: readSupervisorPort(settings),
+    http: readHttp(settings, keys, tls),
+    flash: {
+      ratedTerabytes: keys['picket.flash.ratedTerabytes'],
+      dailyBudgetMb: keys['picket.flash.dailyBudgetMb'],
+    },
+    supplies: { ups: keys['picket.ups'], mainsLost: keys['picket.mainsLost'] },
+    supervisorPort: keys['picket.supervisor.port'],
     power: readPower(settings, { membership, mqtt }),
-    faults,
-    host: readHost(settings, faults.isTrial),
+    faults: readFaults(settings, keys),
+    host: { port: keys['picket.host.port'], poweroff: keys['picket.host.poweroff'] },
   };
+  checkMemoryLimits(settings, keys, memoryBytes);
   checkUnits(settings);
   checkHostPort(settings, config);
   checkMqttWrites(settings, config);

@@ -6,7 +6,7 @@ import { APACHE_SID_MAX, SID_MAX } from '../../core/tree/sessions/session-id-gen
 import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { isHost, parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { hasTrait } from './keys/key-traits.ts';
-import { votersMaxOf } from './keys/self-care-keys.ts';
+import { hasAutomaticVoters } from './keys/self-care-keys.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
 import type { Settings } from './settings.ts';
 import { parseSid, SID_RANGE } from './sid.ts';
@@ -229,7 +229,8 @@ function checkSize(
     settings.warn(`server.${servers.at(-1)?.sid}`, message, { code: 'too-many-members' });
   }
   // With automatic voters, the file may be outdated, so `picket check` counts the stored members.
-  if (!votersMaxOf(settings)) warnOfVoterCount(settings, firstKey, participants, isHierarchical);
+  if (!hasAutomaticVoters(settings))
+    warnOfVoterCount(settings, firstKey, participants, isHierarchical);
   return true;
 }
 

@@ -6,6 +6,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import process from 'node:process';
+import { hasTrait } from './keys/key-traits.ts';
 import type { Property } from './properties.ts';
 import { normalizePunctuation } from './text-file.ts';
 
@@ -18,7 +19,6 @@ const TEMPLATES = [
 ];
 const COMMENT = /\s(#|\/\/|;\s[a-z]+(\s|$))|\d#/i;
 const HOST_KEY = /^server\.|(Address|Host)$/;
-const PATH_KEY = /(Dir|File)$|^picket\.supervisor\.port$/;
 
 /** Returns the cause and the remedy, or undefined if the line looks intentional. */
 export function detectNearMiss({
@@ -27,7 +27,7 @@ export function detectNearMiss({
   rawValue,
   continuations,
 }: Property): string | undefined {
-  if (PATH_KEY.test(key) && continuations.some((it) => /^\s*(#|[\w.]+\s*=)/.test(it))) {
+  if (hasTrait(key, 'path') && continuations.some((it) => /^\s*(#|[\w.]+\s*=)/.test(it))) {
     return 'the backslash at the end of this line joins the next line to the path; remove it';
   }
   const template = detectTemplate(`${key} ${value.split(COMMENT, 1)[0]}`);
@@ -38,7 +38,7 @@ export function detectNearMiss({
   if (/^(["']).*\1$/.test(normalizePunctuation(value))) {
     return 'the quotes are read as part of the value; remove them';
   }
-  if (PATH_KEY.test(key)) return detectWindowsPath(key, rawValue) ?? detectPathNearMiss(value);
+  if (hasTrait(key, 'path')) return detectWindowsPath(key, rawValue) ?? detectPathNearMiss(value);
   const scheme = /^[a-z]+:\/\//i.exec(value)?.[0];
   if (scheme !== undefined && HOST_KEY.test(key))
     return `takes a host, not a URL; remove ${scheme}`;
@@ -60,7 +60,7 @@ export function placeholderHint(value: string): string {
 }
 
 export function detectWindowsPath(key: string, rawValue: string): string | undefined {
-  const isWindowsPath = PATH_KEY.test(key) && /^[a-z]\\?:[\\/]|^\\\\/i.test(rawValue);
+  const isWindowsPath = hasTrait(key, 'path') && /^[a-z]\\?:[\\/]|^\\\\/i.test(rawValue);
   if (!isWindowsPath || process.platform === 'win32') return undefined;
   return `${rawValue} is a Windows path; use a path on this machine that starts with /`;
 }

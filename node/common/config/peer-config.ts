@@ -12,7 +12,9 @@ import type { Membership } from '../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import type { HttpConfig } from './keys/http-keys.ts';
 import type { HttpsPort } from './keys/https-keys.ts';
+import type { GpioLineConfig, UpsConfig } from './keys/key-formats.ts';
 import type { LoginConfig } from './keys/login-keys.ts';
+import type { PicketValues } from './keys/picket-keys.ts';
 import type { PowerSwitchConfig } from './keys/power-line.ts';
 import type { SaslConfig } from './keys/sasl-keys.ts';
 import type {
@@ -20,10 +22,11 @@ import type {
   LargeRequestRules,
   ThrottleRules,
 } from './keys/throttle-rules.ts';
-import type { Password, TlsConfig } from './keys/tls-keys.ts';
+import type { TlsConfig } from './keys/tls-keys.ts';
+import type { Password } from './password.ts';
 import type { Site } from './remedies.ts';
 
-export type { Membership, ServerSpec };
+export type { GpioLineConfig, Membership, ServerSpec, UpsConfig };
 
 export interface MqttConfig {
   /** mqtt:, mqtts:, ws: or wss:, without credentials. */
@@ -117,19 +120,6 @@ export interface ContainerConfig {
   readonly neverUsedMs: number;
 }
 
-/** A UPS on a Network UPS Tools server. */
-export interface UpsConfig {
-  readonly name: string;
-  readonly host: string;
-  readonly port: number;
-}
-
-/** The GPIO line on which a HAT signals the loss of mains power. */
-export interface GpioLineConfig {
-  readonly offset: number;
-  readonly isLostWhenHigh: boolean;
-}
-
 /** The host agent's sources of mains and UPS status, in addition to the kernel. */
 export interface SupplyConfig {
   readonly ups: UpsConfig | undefined;
@@ -160,6 +150,8 @@ export interface QuorumSecurity {
 
 export interface PeerConfig extends Membership {
   readonly file: string;
+  /** Picket's own keys by name, as defined in `keys/picket-keys.ts`. */
+  readonly keys: PicketValues;
   readonly mode: 'standalone' | 'replicated';
   /** This server's id. As in ZooKeeper, it is 1 for a standalone server without a myid file. */
   readonly sid: number;

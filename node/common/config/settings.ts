@@ -4,6 +4,14 @@
  */
 
 import { type ConfigProblem, formatProblem, type ProblemId } from './config-error.ts';
+import {
+  decimalParser,
+  integerParser,
+  type Parser,
+  parseBoolean,
+  parseInteger,
+  rangeMessage,
+} from './keys/key-formats.ts';
 import { hasTrait } from './keys/key-traits.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
 import { detectNearMiss, detectWindowsPath, placeholderHint } from './near-misses.ts';
@@ -90,18 +98,18 @@ export class Settings {
     return this.#entries.get(key)?.value;
   }
 
-  /** Decimal, or hexadecimal with 0x as Java's system properties allow. */
-  integer(
-    key: string,
-    { fallback, min, max }: IntegerRange,
-    description = 'a whole number',
-  ): number {
+  /** Undefined if the key is not set, or if the parser has no value for it. */
+  parse<T>(key: string, parser: Parser<T>): T | undefined {
     const text = this.text(key);
-    if (text === undefined) return fallback;
-    const value = parseInteger(text);
-    if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
-    this.problem(key, rangeMessage(description, min, max));
-    return fallback;
+    if (text === undefined) return undefined;
+    return parser(text, (message, options) => {
+      if (options?.hasSecret) this.problemWithoutValue(key, message);
+      else this.problem(key, message);
+    });
+  }
+
+  integer(key: string, range: IntegerRange, description = 'a whole number'): number {
+    return this.parse(key, integerParser(range, description)) ?? range.fallback;
   }
 
   /**
@@ -123,26 +131,12 @@ export class Settings {
     return effective;
   }
 
-  /** An integer or a decimal fraction. */
-  decimal(key: string, { fallback, min, max }: IntegerRange): number {
-    const text = this.text(key);
-    if (text === undefined) return fallback;
-    const plain = normalizePunctuation(text);
-    const value = /^[+-]?(\d+\.?\d*|\.\d+)$/.test(plain) ? Number(plain) : Number.NaN;
-    if (value >= min && value <= max) return value;
-    const commaHint = /^\d+,\d+$/.test(text) ? ', with a decimal point instead of a comma' : '';
-    this.problem(key, `must be a number from ${min} to ${max}${commaHint}`);
-    return fallback;
+  decimal(key: string, range: IntegerRange): number {
+    return this.parse(key, decimalParser(range)) ?? range.fallback;
   }
 
-  /** Accepts true and false, and also yes and no, which ZooKeeper uses for some keys. */
   boolean(key: string, fallback: boolean): boolean {
-    const text = this.text(key)?.toLowerCase();
-    if (text === undefined) return fallback;
-    if (text === 'true' || text === 'yes') return true;
-    if (text === 'false' || text === 'no') return false;
-    this.problem(key, 'must be true or false (or yes or no)');
-    return fallback;
+    return this.parse(key, parseBoolean) ?? fallback;
   }
 
   /**
@@ -234,17 +228,4 @@ export class Settings {
 /** The canonical form of a key as a user has written it. */
 export function keyOf(written: string): string {
   return canonicalKey(normalizePunctuation(written).trim());
-}
-
-/** `description` may end with a remark in parentheses, which is printed after the range. */
-function rangeMessage(description: string, min: number, max: number): string {
-  const range = min < -max ? `at most ${max}` : `from ${min} to ${max}`;
-  const [, noun = '', remark = ''] = /^(.*?)( \(.*\))?$/.exec(description) ?? [];
-  if (!noun.startsWith('a ')) return `must be ${range} ${noun}${remark}`;
-  return `must be ${noun} ${min < -max ? `up to ${max}` : range}${remark}`;
-}
-
-export function parseInteger(text: string): number {
-  const plain = normalizePunctuation(text);
-  return /^([+-]?\d+|0[xX][0-9a-fA-F]+)$/.test(plain) ? Number(plain) : Number.NaN;
 }

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { watchFiles } from '../../common/config/file-watch.ts';
 import { JaasError, readJaasFile } from '../../common/config/jaas.ts';
 import { JAAS_FILE_KEY, readSasl } from '../../common/config/keys/sasl-keys.ts';
-import { Password } from '../../common/config/keys/tls-keys.ts';
+import { Password } from '../../common/config/password.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { Findings, Settings } from '../../common/config/settings.ts';
 import { readTextFile } from '../../common/config/text-file.ts';

@@ -1,18 +1,16 @@
 /**
  * The `picket.domain.N` keys, which list the failure domains of server N:
  * `site=lisbon,rack=a,power=ups1`. The names are user-defined. Servers with the same name and value
- * share a domain. `picket.leader.prefer` names one such domain.
+ * share a domain.
  */
 import { type Domains, formatDomain, type Reader } from '../../../core/boards/domains.ts';
 import { type ParsedMembership, parseSidOfKey } from '../membership.ts';
 import type { ServerSpec } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
+import { parseDomains } from './key-formats.ts';
 
 export const PREFER_KEY = 'picket.leader.prefer';
 const PREFIX = 'picket.domain.';
-const SYNTAX_HINT = 'must be like site=lisbon,rack=a,power=ups1';
-/** Limited because names and values are included in every status response. */
-const TEXT_MAX = 64;
 
 /** `areReported`: with automatic voters, each server reports the domains in its own file. */
 export function readDomains(
@@ -36,18 +34,6 @@ export function readDomains(
   return domains;
 }
 
-/** Returns the domain without spaces around its `=`. */
-export function readPreferredDomain(settings: Settings): string | undefined {
-  const text = settings.text(PREFER_KEY);
-  if (text === undefined) return undefined;
-  const parsed = parseDomains(text);
-  if (typeof parsed !== 'string' && parsed.size === 1) return [...parsed].flat().join('=');
-  const isOtherFlaw = typeof parsed === 'string' && /^[^=,]+=[^=,]+$/.test(text);
-  const hint = 'must name one failure domain of picket.domain.N, such as site=home or rack=a';
-  settings.problem(PREFER_KEY, isOtherFlaw ? parsed : hint);
-  return undefined;
-}
-
 /** Domains that differ only in case, quotes or separators, and so hide a shared supply or rack. */
 export function* findSimilarDomains(
   domains: Domains,
@@ -67,24 +53,6 @@ export function* findSimilarDomains(
       yield { sid, problem, remedy, text: `${problem}; ${remedy}` };
     }
   }
-}
-
-/** Returns the values by name, or an error message. */
-export function parseDomains(text: string): ReadonlyMap<string, string> | string {
-  const domains = new Map<string, string>();
-  for (const part of text.split(',')) {
-    const [name = '', value = '', ...rest] = part.split('=').map((each) => each.trim());
-    if (part.trim() === '') return `a part between commas is empty; ${SYNTAX_HINT}`;
-    if (value === '' || rest.length > 0) return `${part.trim()} is not name=value; ${SYNTAX_HINT}`;
-    if (name === '') return `${part.trim()} has no name; ${SYNTAX_HINT}`;
-    if (name.length > TEXT_MAX || value.length > TEXT_MAX) {
-      return `names and values are limited to ${TEXT_MAX} characters`;
-    }
-    if (/\p{C}/u.test(part)) return 'contains invisible characters; remove them';
-    if (domains.has(name)) return `sets ${name} twice; keep only one`;
-    domains.set(name, value);
-  }
-  return domains;
 }
 
 /** Warns if a voter omits a name (such as `rack`) that others set: it may hide a shared domain. */

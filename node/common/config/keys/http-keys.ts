@@ -12,6 +12,8 @@ import {
   readRegistryHttps,
   type ServerTls,
 } from './https-keys.ts';
+import { HOST_NAME } from './key-formats.ts';
+import type { PicketValues } from './picket-keys.ts';
 
 export interface HttpConfig {
   /** Undefined if the AdminServer and the web UI are disabled. */
@@ -43,20 +45,18 @@ export interface AdminConfig {
  * Who can reach the web UI. `local` allows loopback only. `read` also allows read-only access from
  * the network, and `write` allows full access from the network.
  */
-export type PageMode = (typeof PAGE_MODES)[number];
+export type PageMode = PicketValues['picket.page'];
 
-const PAGE_MODES = ['off', 'local', 'read', 'write'] as const;
-const HOST_NAME = /^[\w-]+(\.[\w-]+)*\.?$/;
 const PORTS = { fallback: 8080, min: 0, max: 65_535 };
 const MILLISECONDS = { min: 0, max: 2_000_000_000 };
 
-export function readHttp(settings: Settings, tls: ServerTls): HttpConfig {
-  const isosPort = settings.integer('picket.isos.port', { ...PORTS, fallback: 0 }, 'a port');
+export function readHttp(settings: Settings, keys: PicketValues, tls: ServerTls): HttpConfig {
+  const isosPort = keys['picket.isos.port'];
   return {
-    admin: readAdmin(settings, tls),
-    names: readNames(settings),
+    admin: readAdmin(settings, keys['picket.page'], tls),
+    names: keys['picket.http.names'],
     isosPort: isosPort === 0 ? undefined : isosPort,
-    isosHttps: readRegistryHttps(settings, isosPort, tls.client),
+    isosHttps: readRegistryHttps(settings, keys, tls.client),
   };
 }
 
@@ -64,8 +64,7 @@ export function isOnNetwork(page: PageMode): boolean {
   return page === 'read' || page === 'write';
 }
 
-function readAdmin(settings: Settings, tls: ServerTls): AdminConfig | undefined {
-  const page = readPage(settings);
+function readAdmin(settings: Settings, page: PageMode, tls: ServerTls): AdminConfig | undefined {
   if (!settings.flag('admin.enableServer', true)) {
     if (isOnNetwork(page))
       settings.warn('picket.page', 'has no effect without admin.enableServer=true');
@@ -87,13 +86,6 @@ function readAdmin(settings: Settings, tls: ServerTls): AdminConfig | undefined 
   };
 }
 
-function readPage(settings: Settings): PageMode {
-  const text = settings.text('picket.page') ?? 'local';
-  const mode = PAGE_MODES.find((it) => it === text);
-  if (mode === undefined) settings.problem('picket.page', 'must be off, local, read or write');
-  return mode ?? 'local';
-}
-
 function readAddress(settings: Settings): string | undefined {
   const key = 'admin.serverAddress';
   const address = settings.text(key)?.replace(/^\[(.*)\]$/, '$1');
@@ -110,13 +102,4 @@ function readCommandUrl(settings: Settings): string {
   if (/^(\/[\w~-][\w.~-]*)+$/.test(url)) return url;
   settings.warn(key, 'is not a path such as /commands, so the commands stay at /commands');
   return '/commands';
-}
-
-function readNames(settings: Settings): string[] {
-  const key = 'picket.http.names';
-  const names = (settings.text(key) ?? '').split(/[\s,]+/).filter((name) => name !== '');
-  if (!names.every((name) => HOST_NAME.test(name))) {
-    settings.problem(key, 'must be a comma-separated list of host names, without scheme or port');
-  }
-  return names;
 }

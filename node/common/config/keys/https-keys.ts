@@ -5,6 +5,7 @@
  */
 import type { Settings } from '../settings.ts';
 import { METRICS_TLS_KEYS } from './known-keys.ts';
+import type { PicketValues } from './picket-keys.ts';
 import { readTlsKeys, type TlsConfig } from './tls-keys.ts';
 
 /** The `ssl.*` and the `ssl.quorum.*` keys. */
@@ -69,13 +70,13 @@ export function readAdminHttps(
 /** The registry is a client port: it uses the `ssl.` stores and `ssl.clientAuth`. */
 export function readRegistryHttps(
   settings: Settings,
-  plainPort: number,
+  keys: PicketValues,
   tls: TlsConfig,
 ): HttpsPort | undefined {
-  const port = settings.integer(REGISTRY_HTTPS_KEY, { fallback: 0, min: 0, max: 65_535 }, 'a port');
+  const port = keys[REGISTRY_HTTPS_KEY];
   if (port === 0) return undefined;
   warnAboutMissingStore(settings, REGISTRY_HTTPS_KEY, tls);
-  return { port, tls, allowsPlain: port === plainPort };
+  return { port, tls, allowsPlain: port === keys['picket.isos.port'] };
 }
 
 /**

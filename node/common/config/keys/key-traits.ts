@@ -1,80 +1,62 @@
-/** The one table of how commands and reports treat the keys of zoo.cfg. */
+/** How commands and reports treat the keys of zoo.cfg. `key-types.ts` explains the traits. */
+import type { Trait } from './key-types.ts';
 import { findKnownKey } from './known-keys.ts';
+import { KEY_ROWS, SERVER_KEYS } from './picket-keys.ts';
 
 const MEMBER = /^(server|group|weight)\./;
-const BY_SERVER_ID = /^picket\.(domain|power)\./;
-const CLUSTER_KEY_FILE = /^picket\.cluster\.\w+File$/;
 const SECRET = /password$|superDigest$/i;
-const SECRET_FILE = /^picket\.mqtt\.(password|login)File$|\.passwordPath$/;
+const SECRET_FILE = /\.passwordPath$/;
 const SUPER_USER = /super(?!visor)/i;
 
-const TRAITS = {
-  /** Lists the members and their votes. */
+/** For keys without a row: ZooKeeper's, misspelled ones, and those that a newer server reports. */
+const PATTERNS: Readonly<Partial<Record<Trait, readonly RegExp[]>>> = {
   member: [MEMBER],
-  /** With reconfiguration, it may change while the server runs. */
-  reloaded: [MEMBER, BY_SERVER_ID],
-
-  /** Describes one board, or is written separately, so a joining board does not take it over. */
-  local: [
-    MEMBER,
-    BY_SERVER_ID,
-    CLUSTER_KEY_FILE,
-    anyOf(`dataDir dataLogDir dynamicConfigFile peerType forceSync
-      picket.(journal|flash|supervisor).*
-      picket.(ups|mainsLost|trial|fault.policy|host.poweroff|voters.eligible)`),
-  ],
-  /** A joining board takes the inviter's value only if it has none. */
+  reloaded: [MEMBER],
+  local: [MEMBER, anyOf('dataDir dataLogDir dynamicConfigFile peerType forceSync')],
   defaultOnly: [/(port|File|Store\.\w+)$/i],
-  /** Servers on one machine each need their own value. */
   perServer: [/(port|jaasFile|Store\.location)$/i],
   listenAddress: [/(PortAddress|serverAddress|httpHost)$/],
   file: [/(File|Store\.location|\.passwordPath)$/],
-
-  /** Its value is never printed. */
+  path: [/(Dir|File)$/],
   secret: [SECRET],
-  /** Names a file with a secret, which is compared instead of the name. */
   secretFile: [SECRET_FILE],
-  clusterKeyFile: [CLUSTER_KEY_FILE],
   superUser: [SUPER_USER],
-  /** Even a number may be a name or a password here. */
   freeText: [/password|user|name|topic|prefix|config$|context$/i],
-  /** Protects the links between servers. */
   linkProtection: [anyOf('picket.cluster.* sslQuorum portUnification quorum.auth.*')],
-  /** Concerns logins, permissions or secrets, so a visitor without a login is not told of it. */
   access: [
     SECRET,
     SECRET_FILE,
     SUPER_USER,
     anyOf(`skipACL enforce.auth.* sessionRequireClientSASLAuth allowSaslFailedClients audit.*
       *AuthenticationProvider.* authProvider.* letAnySaslUserDoX ensembleAuthName (picket.)?sasl.*
-      ssl.(clientAuth|authProvider) admin.needClientAuth metricsProvider.ssl.*.client.auth
-      picket.mqtt.(username|topic|include|exclude|writable|publish)`),
+      ssl.(clientAuth|authProvider) admin.needClientAuth metricsProvider.ssl.*.client.auth`),
   ],
-  /** A bug report has its value, if that is a number or a keyword. */
   shown: [
     anyOf(`tickTime (init|sync|globalOutstanding)Limit (min|max)SessionTimeout cnxTimeout peerType
       (client|secureClient|admin.server|metricsProvider.https?)Port leaderServes max(Client)?Cnxns
       (reconfig|standalone|extendedTypes|localSessions(Upgrading)?)Enabled sslQuorum skipACL
       (client.)?portUnification quorum.auth.[a-zA-Z]+Sasl quorumListenOnAllIPs jute.maxbuffer
-      forceSync admin.enableServer readonlymode.enabled
-      ssl.(quorum.)?(clientAuth|hostnameVerification)
-      picket.(journal|tree|watches|heartbeat|leader|clients|flash|fault).[a-zA-Z.]+
-      picket.(cluster.tls|page|trial|host.port|isos.port)
-      picket.mqtt.(values|locks|homeAssistant|catchUp|fastFailover)`),
+      forceSync admin.enableServer (readonlymode|multiAddress|admin.snapshot).enabled
+      ssl.(quorum.)?(clientAuth|(clientH|h)ostnameVerification|handshakeDetectionTimeoutMillis)
+      db.autocreate enforceQuota audit.enable fsync.warningthresholdms clientPortListenBacklog
+      connectToLearnerMasterLimit election(Alg|PortBindRetry) fastleader.* znode.container.*
+      connection_throttle_* request_(throttle|stale)_* throttled_op_wait_time largeRequest*
+      nio.sessionlessCnxnTimeout netty.server.outstandingHandshake.limit
+      admin.(idleTimeout|rateLimiterIntervalInMS|forceHttps|portUnification|needClientAuth)
+      metricsProvider.(exportJvmInfo|ssl.(need|want).client.auth) enforce.auth.enabled
+      sessionRequireClientSASLAuth allowSaslFailedClients DigestAuthenticationProvider.enabled`),
   ],
-
-  /** A warning about it names a risk. About any other key, it means that the value is not used. */
-  risky: [
-    MEMBER,
-    CLUSTER_KEY_FILE,
-    anyOf(`skipACL picket.(journal.packing|supervisor.port|voters|domain.*|leader.prefer)
-      picket.mqtt.(url|passwordFile) reconfigEnabled data(Log)?Dir`),
-  ],
-} satisfies Record<string, readonly RegExp[]>;
+  tunable: [anyOf('tickTime (init|sync)Limit (min|max)SessionTimeout forceSync')],
+  risky: [MEMBER, /^picket\.cluster\.\w+File$/, anyOf('skipACL reconfigEnabled data(Log)?Dir')],
+};
 
 /** `key` is in canonical form, but need not be known. */
-export function hasTrait(key: string, trait: keyof typeof TRAITS): boolean {
-  return TRAITS[trait].some((pattern) => pattern.test(key));
+export function hasTrait(key: string, trait: Trait): boolean {
+  const row = KEY_ROWS.get(key);
+  if (row !== undefined) return row.traits?.includes(trait) === true;
+  // Patterns apply to a server's key too, because `picket.power.1.password` holds a secret.
+  const ofServer = SERVER_KEYS[findKnownKey(key)?.name ?? ''] ?? [];
+  return ofServer.includes(trait) || (PATTERNS[trait] ?? []).some((it) => it.test(key));
 }
 
 /** Whether a running server reports a fingerprint of the key's line. */

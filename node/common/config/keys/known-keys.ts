@@ -1,12 +1,11 @@
 /**
  * Every key that ZooKeeper 3.9 reads from zoo.cfg or a system property, and how Picket treats it.
  * No key is ignored silently: a known key without effect is reported with the reason. Access
- * control keys are validated in `access-keys.ts`.
+ * control keys are validated in `access-keys.ts`, and Picket's own come from `picket-keys.ts`.
  */
 
-import { LIMITS } from '../../../../firmware-host/signals/fault-table.ts';
-import { SIGNALS } from '../../../../firmware-host/signals/signal.ts';
 import { suggestSpelling } from '../spelling.ts';
+import { KEY_ROWS, SERVER_KEYS } from './picket-keys.ts';
 
 /** `notYet`: Picket may support it later. `notApplicable`: Picket has no such mechanism. */
 export type KeyStatus = 'supported' | 'notYet' | 'notApplicable';
@@ -44,29 +43,10 @@ const SUPPORTED = `
   request_throttle_max_requests request_throttle_stall_time request_throttle_drop_stale
   request_stale_latency_check request_stale_connection_check
   admin.enableServer admin.serverAddress admin.serverPort admin.commandURL admin.idleTimeout
-  admin.snapshot.enabled admin.rateLimiterIntervalInMS picket.page picket.http.names
-  picket.isos.port audit.enable
-  picket.mqtt.homeAssistant picket.mqtt.homeAssistantPrefix
-  picket.mqtt.writable picket.mqtt.loginFile picket.mqtt.writesPerMinute
-  picket.mqtt.url picket.mqtt.topic picket.mqtt.username picket.mqtt.passwordFile
-  picket.mqtt.include picket.mqtt.exclude picket.mqtt.values picket.mqtt.replayBytesMax
-  picket.mqtt.publish picket.mqtt.catchUp picket.mqtt.fastFailover picket.mqtt.locks
-  picket.journal.segmentBytes picket.journal.packing picket.journal.flushIntervalMs
-  picket.tree.bytesMax picket.watches.bytesMax
-  picket.heartbeat.intervalMs picket.heartbeat.limitMs picket.leader.stallLimitMs
-  picket.cluster.keyFile picket.clients.electionPatienceMs picket.trial
-  picket.cluster.tls portUnification quorum.auth.enableSasl
-  picket.cluster.secondKeyFile picket.repair picket.scrub.intervalMs
-  picket.voters picket.voters.eligible picket.voters.delayMs
-  picket.flash.ratedTerabytes picket.flash.dailyBudgetMb picket.domain. picket.leader.prefer
-  picket.ups picket.mainsLost picket.supervisor.port picket.power.
-  picket.fault.policy picket.host.port picket.host.poweroff`;
+  admin.snapshot.enabled admin.rateLimiterIntervalInMS audit.enable
+  portUnification quorum.auth.enableSasl`;
 
-/** The action key of each board signal, and its limit key if it has a threshold. */
-const FAULTS = SIGNALS.flatMap((signal) => {
-  const key = `picket.fault.${signal}`;
-  return LIMITS[signal].range === null ? key : [key, `${key}.limit`];
-}).join(' ');
+const PICKET = [...KEY_ROWS.keys(), ...Object.keys(SERVER_KEYS)].join(' ');
 
 /** The keys that `tls-keys.ts` reads, without their prefix. */
 const TLS_KEY_SUFFIXES: readonly string[] = [
@@ -82,14 +62,9 @@ export const METRICS_TLS_KEYS: readonly string[] = TLS_KEY_SUFFIXES.filter((key)
   /Store\.|enabledProtocols|ciphersuites/.test(key),
 ).map((key) => `metricsProvider.ssl.${key}`);
 
-export const MQTT_TLS_KEYS: readonly string[] = [
-  ...['caFile', 'enabledProtocols', 'ciphersuites'],
-  ...TLS_KEY_SUFFIXES.filter((key) => key.startsWith('keyStore.')),
-].map((key) => `picket.mqtt.${key}`);
-
 const HTTPS = `
-  picket.isos.securePort metricsProvider.httpsPort metricsProvider.ssl.need.client.auth
-  metricsProvider.ssl.want.client.auth ${METRICS_TLS_KEYS.join(' ')} ${MQTT_TLS_KEYS.join(' ')}`;
+  metricsProvider.httpsPort metricsProvider.ssl.need.client.auth
+  metricsProvider.ssl.want.client.auth ${METRICS_TLS_KEYS.join(' ')}`;
 
 const STORES = TLS_KEY_SUFFIXES.map((key) => `ssl.${key} ssl.quorum.${key}`).join(' ');
 
@@ -101,7 +76,7 @@ const ACCESS = `
   enforce.auth.schemes admin.forceHttps admin.needClientAuth admin.portUnification`;
 
 const AUTHENTICATION = `
-  picket.sasl.jaasFile sasl.serverconfig sasl.clientconfig quorum.auth.learner.saslLoginContext
+  sasl.serverconfig sasl.clientconfig quorum.auth.learner.saslLoginContext
   quorum.auth.server.saslLoginContext allowSaslFailedClients letAnySaslUserDoX superUser superUser.
   SASLAuthenticationProvider.superPassword X509AuthenticationProvider.superUser ensembleAuthName`;
 
@@ -190,7 +165,7 @@ const NOT_APPLICABLE: ReadonlyArray<readonly [note: string, keys: string]> = [
 ];
 
 export const KNOWN_KEYS: readonly KnownKey[] = [
-  ...splitWords(`${SUPPORTED} ${FAULTS} ${STORES} ${HTTPS} ${ACCESS} ${AUTHENTICATION}`).map(
+  ...splitWords(`${SUPPORTED} ${PICKET} ${STORES} ${HTTPS} ${ACCESS} ${AUTHENTICATION}`).map(
     (name) => ({
       name,
       status: 'supported' as const,

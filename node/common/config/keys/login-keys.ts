@@ -4,11 +4,11 @@
  * startup.
  */
 import type { JaasFile } from '../jaas.ts';
+import { Password } from '../password.ts';
 import { boardCommand, type Site, settingRemedy } from '../remedies.ts';
 import { CLUSTER_KEY } from '../secret-file.ts';
 import type { Settings } from '../settings.ts';
 import { JAAS_FILE_KEY, type SaslConfig } from './sasl-keys.ts';
-import { Password } from './tls-keys.ts';
 
 export interface LoginConfig {
   /** The optional schemes that are enabled. SASL users in the JAAS file also enable `sasl`. */

@@ -1,9 +1,19 @@
 /** The TLS settings for MQTT: the broker's CA, and this server's client certificate. */
 import type { Settings } from '../settings.ts';
-import { MQTT_TLS_KEYS } from './known-keys.ts';
+import type { PicketValues } from './picket-keys.ts';
 import { readTls, type TlsConfig } from './tls-keys.ts';
 
 export const CA_FILE_KEY = 'picket.mqtt.caFile';
+
+const MQTT_TLS_KEYS: readonly string[] = [
+  CA_FILE_KEY,
+  'picket.mqtt.enabledProtocols',
+  'picket.mqtt.ciphersuites',
+  'picket.mqtt.keyStore.location',
+  'picket.mqtt.keyStore.password',
+  'picket.mqtt.keyStore.passwordPath',
+  'picket.mqtt.keyStore.type',
+] satisfies (keyof PicketValues)[];
 
 export function isTlsBroker(url: string): boolean {
   return /^(mqtts|wss):/i.test(url);

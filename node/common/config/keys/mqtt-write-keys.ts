@@ -4,28 +4,18 @@ import { isInSubtree } from '../../../core/tree/path.ts';
 import type { MqttConfig, PeerConfig } from '../peer-config.ts';
 import { MQTT_LOGIN, type ReadBytes, readSecret, SecretFileError } from '../secret-file.ts';
 import type { Settings } from '../settings.ts';
+import type { PicketValues } from './picket-keys.ts';
 
-export const WRITABLE_KEY = 'picket.mqtt.writable';
-const RATE_KEY = 'picket.mqtt.writesPerMinute';
-/** At one 4 KiB block per write, the default rate adds at most 708 MB to the journal per day. */
-const RATE = { fallback: 120, min: 1, max: 1_000_000 };
+const WRITABLE_KEY = 'picket.mqtt.writable';
 
-export function readMqttWrites(
-  settings: Settings,
-  subtrees: readonly string[],
-): Pick<MqttConfig, 'writes'> {
+export function readMqttWrites(settings: Settings, keys: PicketValues): Pick<MqttConfig, 'writes'> {
+  const subtrees = keys[WRITABLE_KEY];
+  if (subtrees.length === 0) return {};
   if (subtrees.some((path) => isInSubtree(path, '/zookeeper'))) {
     settings.problem(WRITABLE_KEY, 'must not list /zookeeper, which cannot be written over MQTT');
   }
-  if (subtrees.length > 0) {
-    const perMinute = settings.integer(RATE_KEY, RATE);
-    return { writes: { subtrees, perMinute, loginFile: settings.text(MQTT_LOGIN.key) } };
-  }
-  for (const key of settings.isInvalid(WRITABLE_KEY) ? [] : [RATE_KEY, MQTT_LOGIN.key]) {
-    if (settings.get(key) !== undefined)
-      settings.warn(key, `has no effect without ${WRITABLE_KEY}`);
-  }
-  return {};
+  const perMinute = keys['picket.mqtt.writesPerMinute'];
+  return { writes: { subtrees, perMinute, loginFile: keys['picket.mqtt.loginFile'] } };
 }
 
 /** Reports other zoo.cfg keys that restrict MQTT writes or leave them unprotected. */

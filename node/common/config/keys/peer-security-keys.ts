@@ -1,10 +1,9 @@
 /** The keys that protect the election and quorum ports. */
-import { CLUSTER_TLS_STAGES, type ClusterTlsStage } from '../../../core/boards/cluster-tls.ts';
 import { picket } from '../../formats/command-text.ts';
 import type { JaasFile } from '../jaas.ts';
 import type { PeerConfig, QuorumSecurity } from '../peer-config.ts';
-import { CLUSTER_KEY } from '../secret-file.ts';
 import type { Settings } from '../settings.ts';
+import type { PicketValues } from './picket-keys.ts';
 import { JAAS_FILE_KEY } from './sasl-keys.ts';
 
 const ENABLE_SASL = 'quorum.auth.enableSasl';
@@ -13,9 +12,14 @@ const SERVER_SASL = 'quorum.auth.serverRequireSasl';
 
 export function readPeerSecurity(
   settings: Settings,
+  keys: PicketValues,
   isReplicated: boolean,
 ): Pick<PeerConfig, 'clusterTls' | 'quorumSecurity'> {
-  const clusterTls = readClusterTls(settings);
+  const clusterTls = keys['picket.cluster.tls'];
+  if (clusterTls !== 'off' && !keys['picket.cluster.keyFile']) {
+    const remedy = 'set picket.cluster.keyFile, or set this key to off';
+    settings.problem('picket.cluster.tls', `needs the cluster key: ${remedy}`);
+  }
   /** `isStrict` is for keys that enforce protection: a misspelled value is an error, not false. */
   const isOn = (key: string, isStrict: boolean, overriddenBy?: string): boolean => {
     if (!(isStrict ? settings.boolean(key, false) : settings.flag(key, false))) return false;
@@ -45,18 +49,6 @@ export function checkQuorumJaas({ quorumSecurity, sasl }: PeerConfig, jaas: Jaas
   if (quorumSecurity.sasl === 'off') return;
   jaas.users(sasl.quorumServerSection);
   if (quorumSecurity.sasl !== 'accept') jaas.login(sasl.quorumLearnerSection);
-}
-
-function readClusterTls(settings: Settings): ClusterTlsStage {
-  const key = 'picket.cluster.tls';
-  const text = settings.text(key)?.toLowerCase() ?? 'off';
-  const stage = CLUSTER_TLS_STAGES.find((it) => it === text);
-  if (stage === undefined) {
-    settings.problem(key, 'must be off, accept, prefer or require');
-  } else if (stage !== 'off' && !settings.text(CLUSTER_KEY.key)) {
-    settings.problem(key, `needs the cluster key: set ${CLUSTER_KEY.key}, or set this key to off`);
-  }
-  return stage ?? 'off';
 }
 
 /** As in ZooKeeper, serverRequireSasl needs learnerRequireSasl, which needs enableSasl. */

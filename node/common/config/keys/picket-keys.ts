@@ -1,94 +1,228 @@
-/** Picket's own keys: journal, memory limits, heartbeats and timeouts. */
-
-import type { FlashConfig } from '../../../../firmware-host/signals/flash-wear.ts';
+/**
+ * The definition of every `picket.*` key. A row makes its key known, has its value validated when
+ * zoo.cfg is loaded, and puts that value into `PeerConfig.keys`. Rules that involve several keys
+ * are in the other files of this folder, and in the judge of `picket check`.
+ */
+import { ACTIONS, POLICY_MODES } from '../../../../firmware-host/signals/fault-rules.ts';
+import {
+  maxActionOf,
+  LIMITS as SIGNAL_LIMITS,
+} from '../../../../firmware-host/signals/fault-table.ts';
+import {
+  type FaultAction,
+  SIGNALS,
+  type SignalName,
+} from '../../../../firmware-host/signals/signal.ts';
+import { CLUSTER_TLS_STAGES } from '../../../core/boards/cluster-tls.ts';
 import { LIMITS } from '../../../core/limits.ts';
-import { bufferBytes, defaultTreeBytes, usableBytes } from '../../../core/memory-budget.ts';
+import { bufferBytes, defaultTreeBytes } from '../../../core/memory-budget.ts';
 import { MISSED_HEARTBEATS_MAX } from '../../../core/zab/heartbeats.ts';
-import type { HeartbeatConfig, JournalConfig, PeerConfig } from '../peer-config.ts';
-import type { Settings } from '../settings.ts';
+import * as format from './key-formats.ts';
+import type { KeyRow, Trait } from './key-types.ts';
+import {
+  boolean,
+  choice,
+  decimal,
+  file,
+  integer,
+  parsed,
+  password,
+  port,
+  text,
+} from './key-types.ts';
+import { DEFAULT_BASE, REPLAY_BYTES_DEFAULT } from './mqtt-base.ts';
 
-export const SEGMENT_BYTES_MIN = 65_536;
-/** Recovery holds entire segments in memory, and must fit on a 1 GB board. */
-export const SEGMENT_BYTES_MAX = 64 * 1024 * 1024;
 export const SEGMENT_BYTES_DEFAULT = 4_194_304;
-const TREE_BYTES_MIN = 1_048_576;
-/** Segments are written in whole disk blocks. */
-const BLOCK_BYTES = 4096;
 
-export function readJournalConfig(settings: Settings): JournalConfig {
-  const segmentBytes = readSegmentBytes(settings);
-  const isPacked = settings.boolean('picket.journal.packing', false);
-  const interval = { fallback: 0, min: 0, max: 1000 };
-  const key = 'picket.journal.flushIntervalMs';
-  const flushIntervalMs = settings.integer(key, interval, 'milliseconds');
-  return { segmentBytes, isPacked, flushIntervalMs };
-}
+const MIB = 1024 * 1024;
+const DAY_MS = 86_400_000;
+const UP_TO_A_MINUTE = { min: 0, max: 60_000, unit: 'milliseconds' } as const;
+const ANY_BYTES = { max: Number.MAX_SAFE_INTEGER, unit: 'bytes' } as const;
+const NONE: readonly string[] = [];
+const CLUSTER_KEY_FILE: Trait[] = ['clusterKeyFile', 'linkProtection', 'local', 'risky'];
+const SECRET_FILE: Trait[] = ['secretFile', 'access'];
+const LOCAL = { traits: ['local'] } as const;
+const BRIDGE = { needs: 'picket.mqtt.url' };
 
-function readSegmentBytes(settings: Settings): number {
-  const key = 'picket.journal.segmentBytes';
-  const range = { fallback: SEGMENT_BYTES_DEFAULT, min: SEGMENT_BYTES_MIN, max: SEGMENT_BYTES_MAX };
-  const bytes = settings.integer(key, range, `a multiple of ${BLOCK_BYTES}`);
-  if (bytes % BLOCK_BYTES === 0) return bytes;
-  settings.problem(key, `must be a multiple of ${BLOCK_BYTES}, the disk block size`);
-  return SEGMENT_BYTES_DEFAULT;
-}
-
-/** The memory limits for the tree and for watches. The defaults depend on available memory. */
-export function readMemoryLimits(
-  settings: Settings,
-  memoryBytes: number,
-): Pick<PeerConfig, 'memoryBytes' | 'treeBytesMax' | 'watchBytesMax'> {
-  const read = (key: string, fallback: number, min: number, safeBytes: number): number => {
-    const bytes = settings.integer(key, { fallback, min, max: Number.MAX_SAFE_INTEGER }, 'bytes');
-    if (bytes > safeBytes) {
-      const problem = `exceeds the ${safeBytes} bytes that this machine's memory allows`;
-      const message = `${problem}, so the server may run out of memory; lower or remove it`;
-      settings.warn(key, message, { code: 'exceeds-memory' });
-    }
-    return bytes;
-  };
+export const PICKET_KEYS = {
+  // Storage
+  'picket.trial': boolean(false, LOCAL),
   // The default is also the most that fits twice, as it must while the leader's tree is copied.
-  const treeBytes = defaultTreeBytes(memoryBytes);
-  const watchBytes = bufferBytes(LIMITS.watchBytesMax, memoryBytes);
-  return {
-    memoryBytes,
-    treeBytesMax: read('picket.tree.bytesMax', treeBytes, TREE_BYTES_MIN, treeBytes),
-    watchBytesMax: read('picket.watches.bytesMax', watchBytes, 65_536, usableBytes(memoryBytes)),
-  };
+  'picket.tree.bytesMax': integer(defaultTreeBytes, { ...ANY_BYTES, min: MIB }),
+  'picket.repair': boolean(false, { traits: ['compared', 'tunable'] }),
+  'picket.scrub.intervalMs': integer(DAY_MS, {
+    min: 0,
+    positiveMin: 1000,
+    // Timers overflow at 24 days.
+    max: 21 * DAY_MS,
+    unit: 'milliseconds',
+    zero: 'for no scrubbing',
+  }),
+  'picket.journal.segmentBytes': integer(SEGMENT_BYTES_DEFAULT, {
+    min: 65_536,
+    // Recovery holds entire segments in memory, and must fit on a 1 GB board.
+    max: 64 * MIB,
+    unit: 'bytes',
+    block: 4096,
+    traits: ['local'],
+  }),
+  'picket.journal.packing': boolean(false, { traits: ['local', 'risky'] }),
+  'picket.journal.flushIntervalMs': integer(0, { ...UP_TO_A_MINUTE, max: 1000, traits: ['local'] }),
+  'picket.flash.ratedTerabytes': decimal(undefined, { min: 0.001, max: 1e6, unit: 'TB', ...LOCAL }),
+  'picket.flash.dailyBudgetMb': decimal(undefined, { min: 0, max: 1e6, unit: 'MB', ...LOCAL }),
+
+  // Clients
+  'picket.clients.electionPatienceMs': integer(3000, {
+    ...UP_TO_A_MINUTE,
+    workingMin: 100,
+    zero: 'to close connections immediately',
+  }),
+  'picket.watches.bytesMax': integer((memory) => bufferBytes(LIMITS.watchBytesMax, memory), {
+    ...ANY_BYTES,
+    min: 65_536,
+  }),
+  'picket.sasl.jaasFile': file({ traits: ['perServer', 'access'] }),
+
+  // Ensemble
+  'picket.voters': choice('off', ['3', '5', 'off'], { traits: ['compared', 'tunable', 'risky'] }),
+  'picket.voters.eligible': boolean(true, LOCAL),
+  'picket.voters.delayMs': integer(60_000, { min: 1000, max: DAY_MS, unit: 'milliseconds' }),
+  'picket.leader.prefer': parsed(undefined, format.parseOneDomain, {
+    traits: ['compared', 'shown', 'risky'],
+  }),
+  'picket.heartbeat.limitMs': integer(600, { ...UP_TO_A_MINUTE, min: 1, workingMin: 100 }),
+  'picket.heartbeat.intervalMs': integer(defaultHeartbeatMs, {
+    ...UP_TO_A_MINUTE,
+    workingMin: 10,
+    zero: 'for none',
+  }),
+  'picket.leader.stallLimitMs': integer(2000, {
+    ...UP_TO_A_MINUTE,
+    workingMin: 100,
+    zero: 'for no limit',
+  }),
+  'picket.cluster.tls': choice('off', CLUSTER_TLS_STAGES, {
+    traits: ['compared', 'linkProtection', 'tunable'],
+  }),
+  'picket.cluster.keyFile': file({ traits: CLUSTER_KEY_FILE }),
+  'picket.cluster.secondKeyFile': file({ traits: CLUSTER_KEY_FILE }),
+
+  // Hardware
+  'picket.fault.policy': choice('auto', POLICY_MODES, { traits: ['local', 'tunable'] }),
+  ...faultRows(),
+  'picket.ups': parsed(undefined, format.parseUps, LOCAL),
+  'picket.mainsLost': parsed(undefined, format.parseGpioLine, LOCAL),
+  'picket.supervisor.port': parsed(undefined, format.parseSerialPort, {
+    traits: ['path', 'local', 'defaultOnly', 'perServer', 'risky'],
+  }),
+  'picket.host.port': port(4888, { traits: ['compared'] }),
+  // No default with picket.trial, which `picket up` sets: never power off a user's workstation.
+  'picket.host.poweroff': parsed(
+    (_, values) => (values['picket.trial'] ? NONE : ['systemctl', 'poweroff']),
+    format.parseCommand,
+    LOCAL,
+  ),
+
+  // HTTP
+  'picket.page': choice('local', ['off', 'local', 'read', 'write'], { isCaseSensitive: true }),
+  'picket.http.names': parsed(NONE, format.parseHostNames, { traits: ['freeText'] }),
+  'picket.isos.port': port(0),
+  'picket.isos.securePort': port(0),
+
+  // MQTT
+  'picket.mqtt.url': parsed(undefined, format.parseBrokerUrl, { traits: ['risky'] }),
+  'picket.mqtt.topic': parsed(DEFAULT_BASE, format.topicParser(), {
+    ...BRIDGE,
+    traits: ['freeText', 'access'],
+  }),
+  'picket.mqtt.username': text({ ...BRIDGE, traits: ['freeText', 'access'] }),
+  'picket.mqtt.passwordFile': file({ ...BRIDGE, traits: [...SECRET_FILE, 'freeText', 'risky'] }),
+  'picket.mqtt.publish': choice('public', ['public', 'all'], {
+    ...BRIDGE,
+    isCaseSensitive: true,
+    explain: () => 'must be public (only data that world:anyone may read) or all',
+    traits: ['access'],
+  }),
+  'picket.mqtt.include': parsed(NONE, format.parseSubtrees, { ...BRIDGE, traits: ['access'] }),
+  'picket.mqtt.exclude': parsed(NONE, format.parseSubtrees, { ...BRIDGE, traits: ['access'] }),
+  'picket.mqtt.values': boolean(false, { ...BRIDGE, traits: ['compared'] }),
+  'picket.mqtt.locks': boolean(false, { ...BRIDGE, traits: ['compared'] }),
+  'picket.mqtt.catchUp': boolean(false, { ...BRIDGE, traits: ['compared'] }),
+  'picket.mqtt.fastFailover': boolean(false, { ...BRIDGE, traits: ['compared'] }),
+  'picket.mqtt.replayBytesMax': integer(REPLAY_BYTES_DEFAULT, {
+    ...BRIDGE,
+    min: 65_536,
+    max: 256 * MIB,
+    unit: 'bytes',
+  }),
+  'picket.mqtt.writable': parsed(NONE, format.parseSubtrees, { ...BRIDGE, traits: ['access'] }),
+  'picket.mqtt.loginFile': file({ needs: 'picket.mqtt.writable', traits: SECRET_FILE }),
+  // At one 4 KiB block per write, the default rate adds at most 708 MB to the journal per day.
+  'picket.mqtt.writesPerMinute': integer(120, { needs: 'picket.mqtt.writable', min: 1, max: 1e6 }),
+  'picket.mqtt.homeAssistant': boolean(false, { ...BRIDGE, traits: ['compared'] }),
+  'picket.mqtt.homeAssistantPrefix': parsed('homeassistant', format.topicParser('homeassistant'), {
+    needs: 'picket.mqtt.homeAssistant',
+    traits: ['freeText'],
+  }),
+
+  // TLS for MQTT. `mqtt-tls-keys.ts` validates these together, like ZooKeeper's `ssl.*` keys.
+  'picket.mqtt.caFile': file(),
+  'picket.mqtt.enabledProtocols': text(),
+  'picket.mqtt.ciphersuites': text(),
+  'picket.mqtt.keyStore.location': text({ traits: ['file', 'defaultOnly', 'perServer'] }),
+  'picket.mqtt.keyStore.type': text({ traits: ['defaultOnly'] }),
+  'picket.mqtt.keyStore.password': password({ traits: ['defaultOnly'] }),
+  'picket.mqtt.keyStore.passwordPath': text({
+    traits: [...SECRET_FILE, 'file', 'defaultOnly', 'freeText'],
+  }),
+};
+
+/**
+ * The keys that end in a server id, by prefix. They refer to the `server.N` lines, so
+ * `domain-keys.ts` and `power-keys.ts` read them.
+ */
+export const SERVER_KEYS: Readonly<Record<string, readonly Trait[]>> = {
+  'picket.domain.': ['reloaded', 'local', 'risky'],
+  'picket.power.': ['reloaded', 'local'],
+};
+
+export const KEY_ROWS: ReadonlyMap<string, KeyRow> = new Map(Object.entries(PICKET_KEYS));
+
+type ValueOf<Row> = Row extends KeyRow<infer T> ? T : undefined;
+
+/** The value of each key, or its default. */
+export type PicketValues = {
+  readonly [Key in keyof typeof PICKET_KEYS]: ValueOf<(typeof PICKET_KEYS)[Key]>;
+};
+
+/** Heartbeats are most of an idle server's work, so send no more than the timeout needs. */
+function defaultHeartbeatMs(_: number, values: Readonly<Record<string, unknown>>): number {
+  const limitMs = Number(values['picket.heartbeat.limitMs']);
+  return Math.max(100, Math.min(150, Math.floor(limitMs / MISSED_HEARTBEATS_MAX)));
 }
 
-export function readHeartbeats(settings: Settings): HeartbeatConfig {
-  const ms = { min: 0, max: 60_000 };
-  const key = 'picket.heartbeat.intervalMs';
-  const limitKey = 'picket.heartbeat.limitMs';
-  const limitMs = settings.integer(limitKey, { ...ms, min: 1, fallback: 600 }, 'milliseconds');
-  // Heartbeats are most of an idle server's work, so send no more than the timeout needs.
-  const fallback = Math.max(100, Math.min(150, Math.floor(limitMs / MISSED_HEARTBEATS_MAX)));
-  const intervalMs = settings.integer(key, { ...ms, fallback }, 'milliseconds (0 for none)');
-  const isAdaptive = intervalMs > 0 && settings.text(limitKey) === undefined;
-  if (!isAdaptive && limitMs < 3 * intervalMs) {
-    settings.problem(limitKey, `must be at least three heartbeats, ${3 * intervalMs} ms`);
+/**
+ * `picket.fault.SIGNAL` caps the action that a signal can trigger, at most at the one in
+ * `fault-table.ts`. `picket.fault.SIGNAL.limit` exists for the signals that have a threshold.
+ */
+function faultRows() {
+  const actions = {} as Record<
+    `picket.fault.${SignalName}`,
+    KeyRow<FaultAction | 'off' | undefined>
+  >;
+  const limits: Partial<Record<`picket.fault.${SignalName}.limit`, KeyRow<number>>> = {};
+  const traits: Trait[] = ['tunable'];
+  const explain = (message: string, word: string): string =>
+    ACTIONS.some((it) => it === word)
+      ? `${message}: this signal cannot trigger a stronger action`
+      : message;
+  for (const signal of SIGNALS) {
+    const allowed = ACTIONS.slice(0, ACTIONS.indexOf(maxActionOf(signal)) + 1);
+    actions[`picket.fault.${signal}`] = choice(undefined, ['off', ...allowed], { traits, explain });
+    const { range, limit, unit } = SIGNAL_LIMITS[signal];
+    if (range === null) continue;
+    const [min, max] = range;
+    limits[`picket.fault.${signal}.limit`] = decimal(limit, { min, max, unit, traits });
   }
-  const stallKey = 'picket.leader.stallLimitMs';
-  const stall = { ...ms, fallback: 2000 };
-  const stallLimitMs = settings.integer(stallKey, stall, 'milliseconds (0 for no limit)');
-  return { intervalMs, limitMs, isAdaptive, stallLimitMs };
-}
-
-/** How long client connections stay open without a leader. */
-export function readElectionPause(settings: Settings): number {
-  const key = 'picket.clients.electionPatienceMs';
-  const range = { fallback: 3000, min: 0, max: 60_000 };
-  return settings.integer(key, range, 'milliseconds (0 to close connections immediately)');
-}
-
-export function readFlash(settings: Settings): FlashConfig {
-  const optional = (key: string, min: number): number | undefined => {
-    if (settings.text(key) === undefined) return undefined;
-    return settings.decimal(key, { fallback: min, min, max: 1e6 });
-  };
-  return {
-    ratedTerabytes: optional('picket.flash.ratedTerabytes', 0.001),
-    dailyBudgetMb: optional('picket.flash.dailyBudgetMb', 0),
-  };
+  return { ...actions, ...limits };
 }

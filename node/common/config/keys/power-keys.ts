@@ -29,13 +29,6 @@ export interface PowerContext {
   readonly mqtt: MqttConfig | undefined;
 }
 
-export function readSupervisorPort(settings: Settings): string | undefined {
-  const port = settings.text(PORT_KEY);
-  if (port === undefined || port.startsWith('/')) return port;
-  settings.problem(PORT_KEY, 'must be the path of a serial port, like /dev/serial0');
-  return undefined;
-}
-
 export function readPower(
   settings: Settings,
   context: PowerContext,

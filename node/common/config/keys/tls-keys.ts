@@ -3,23 +3,11 @@
  * prevents startup: it is recorded in `problems`, and the ports that need these settings stay
  * closed.
  */
+import { Password } from '../password.ts';
 import type { Settings } from '../settings.ts';
 
 export type ClientAuth = 'need' | 'want' | 'none';
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
-
-/** Keeps a password out of logs: neither JSON nor `inspect` shows a private field. */
-export class Password {
-  readonly #text: string;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  reveal(): string {
-    return this.#text;
-  }
-}
 
 export interface StoreConfig {
   /** The common prefix of the store's configuration keys, such as `ssl.keyStore`. */

@@ -1,5 +1,6 @@
 /** Puts the recovered members into zoo.cfg and its dynamicConfigFile. */
 
+import { SERVER_KEYS } from '../../../common/config/keys/picket-keys.ts';
 import { loadConfig } from '../../../common/config/load-config.ts';
 import { isMembershipKey } from '../../../common/config/membership.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
@@ -39,10 +40,11 @@ export function planEdits(
     if (key === 'standaloneEnabled') return disablesStandalone;
     if (key === 'peerType')
       return config.isObserver && findServer(members, config.sid)?.role !== 'observer';
-    const [, kind, number] = /^(server|picket\.domain|picket\.power)\.(\d+)$/.exec(key) ?? [];
-    if (kind === undefined) return isMembershipKey(key) && members.groups.size === 0;
+    const [, prefix = '', number] = /^(.+\.)(\d+)$/.exec(key) ?? [];
+    if (prefix !== 'server.' && !(prefix in SERVER_KEYS))
+      return isMembershipKey(key) && members.groups.size === 0;
     const server = servers.find(({ sid }) => sid === Number(number));
-    if (kind !== 'server') return server === undefined && !config.reconfigEnabled;
+    if (prefix !== 'server.') return server === undefined && !config.reconfigEnabled;
     return server === undefined || newLines.includes(lineOf(server));
   };
   const dynamicFile = config.dynamicConfigFile ?? null;

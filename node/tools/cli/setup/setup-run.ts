@@ -1,7 +1,7 @@
 /** Error handling and retries for the setup commands. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ConfigError } from '../../../common/config/config-error.ts';
-import { parseDomains } from '../../../common/config/keys/domain-keys.ts';
+import { parseDomains } from '../../../common/config/keys/key-formats.ts';
 import { canonicalKey } from '../../../common/config/keys/known-keys.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';

@@ -1,8 +1,10 @@
 /** Checks the MQTT options up front, so that problems do not show only in server logs. */
 import { ZooKeeperError } from '../../../client/session/client-error.ts';
+import { availableMemory } from '../../../common/config/available-memory.ts';
 import { BASE_RULE, isValidBaseTopic } from '../../../common/config/keys/mqtt-base.ts';
 import { readMqtt } from '../../../common/config/keys/mqtt-keys.ts';
 import { isTlsBroker } from '../../../common/config/keys/mqtt-tls-keys.ts';
+import { readPicketKeys } from '../../../common/config/keys/picket-values.ts';
 import { SecretFileError } from '../../../common/config/secret-file.ts';
 import { Findings, Settings } from '../../../common/config/settings.ts';
 import { isBrokerUrl } from '../../../server/mqtt/broker-link.ts';
@@ -47,7 +49,8 @@ function checkWritable(options: UpOptions): void {
   }
   const findings = new Findings();
   const lines = ['picket.mqtt.url=mqtt://127.0.0.1', ...mqttFeatureLines(options)];
-  readMqtt(new Settings('', lines.join('\n'), findings));
+  const settings = new Settings('', lines.join('\n'), findings);
+  readMqtt(settings, readPicketKeys(settings, availableMemory()));
   const [problem] = findings.problems;
   if (problem !== undefined) throw new CommandError(`--mqtt-writable ${problem.message}`);
 }

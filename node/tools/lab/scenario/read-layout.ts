@@ -1,5 +1,6 @@
 /** Parses the scenario keys that describe the boards: count, failure domains and software. */
 
+import { hasTrait } from '../../../common/config/keys/key-traits.ts';
 import { findKnownKey, nearestKnownKey } from '../../../common/config/keys/known-keys.ts';
 import { type BoardSpec, hasAutomaticVoters, type Layout } from '../boards/boards.ts';
 import { BOARDS_MAX, checkSettings } from '../boards/local/zoo-cfg.ts';
@@ -29,13 +30,6 @@ export const LAYOUT_KEYS = [
 const STATIC_KEYS = ['software', 'server lists'];
 const BOARDS_DEFAULT = 3;
 const PROGRAMS = ['this', 'other', 'apache'] as const;
-
-/**
- * Scenario files are shared and may be run as root. They may therefore set timeouts and limits, but
- * no key that specifies a file, a program, an address or a port.
- */
-const ALLOWED_KEYS =
-  /^(tickTime|(init|sync)Limit|m(in|ax)SessionTimeout|forceSync|picket\.(cluster\.tls|repair|voters)|picket\.fault\.[\w.]+|picket\.[\w.]+(Ms|Max|Bytes))$/;
 
 export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, YamlValue>): Layout {
   const boardCount = yaml.read(keys.get('boards'), (value) =>
@@ -145,7 +139,8 @@ function readSettings(yaml: YamlValues, settings: YamlValue | undefined): Record
         const remedy = nearest === undefined ? 'remove it' : `did you mean "${nearest}"?`;
         throw new ScenarioValueError(`${quote(key)} is not a zoo.cfg key; ${remedy}`);
       }
-      if (!ALLOWED_KEYS.test(key))
+      // Scenario files are shared, and may be run as root.
+      if (!hasTrait(key, 'tunable'))
         throw new ScenarioValueError(
           'a scenario may set only timeouts, limits, picket.cluster.tls, picket.repair, ' +
             `picket.voters and picket.fault keys; remove ${quote(key)}`,

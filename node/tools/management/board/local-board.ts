@@ -6,6 +6,7 @@ import process from 'node:process';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { canonicalKey } from '../../../common/config/keys/known-keys.ts';
 import { CA_FILE_KEY } from '../../../common/config/keys/mqtt-tls-keys.ts';
+import { SERVER_KEYS } from '../../../common/config/keys/picket-keys.ts';
 import {
   type ConfigReadResult,
   readConfig,
@@ -156,8 +157,9 @@ export class LocalBoard {
   /** The values that remove the failure domains and relays, which belong to server ids. */
   get withoutKeysOfIds(): Values {
     const keys = Array.from(this.read().settings.entries(), ([key]) => key);
+    const prefixes = Object.keys(SERVER_KEYS);
     return Object.fromEntries(
-      keys.filter((key) => /^picket\.(domain|power)\./.test(key)).map((key) => [key, null]),
+      keys.filter((key) => prefixes.some((it) => key.startsWith(it))).map((key) => [key, null]),
     );
   }
 
