@@ -12,6 +12,7 @@ import { WHOLE_FILE_KEY } from '../../../common/config/config-error.ts';
 import { configText } from '../../../common/config/config-text.ts';
 import { anyOf, hasTrait } from '../../../common/config/keys/key-traits.ts';
 import { canonicalKey, findKnownKey } from '../../../common/config/keys/known-keys.ts';
+import { KEY_ROWS } from '../../../common/config/keys/picket-keys.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { listOrEmpty, readOrEmpty, statOf } from '../../../common/formats/optional-files.ts';
@@ -36,7 +37,8 @@ import { packTar } from './tar.ts';
 
 const HIDDEN = '(hidden)';
 
-const PLAIN_WORDS = anyOf(`[0-9]{1,12} true false yes no off accept prefer require local read write
+const NUMBER = /^-?\d{1,12}(\.\d{1,6})?$/;
+const PLAIN_WORDS = anyOf(`true false yes no off accept prefer require local read write
   none want need observe observer participant degrade halt`);
 /** Other metrics are omitted, because their names may contain the name of a top-level znode. */
 const SHOWN_METRIC = anyOf(`zk_(avg|min|max)_(latency|fsynctime|election_time|jvm_pause_time_ms)
@@ -131,10 +133,12 @@ function showKey(written: string): string {
   return name === key || /^\d+$/.test(key.slice(name.length)) ? key : `${name}*`;
 }
 
-function describeConfig({ config, settings }: ConfigReadResult): string {
+export function describeConfig({ config, settings }: ConfigReadResult): string {
   const lines = Array.from(settings.entries(), ([key, { value }]) => {
     if (findKnownKey(key) === undefined) return `# ${showKey(key)}`;
-    return `${showKey(key)}=${hasTrait(key, 'shown') && PLAIN_WORDS.test(value) ? value : HIDDEN}`;
+    const isPlain =
+      NUMBER.test(value) || PLAIN_WORDS.test(value) || KEY_ROWS.get(key)?.choices?.includes(value);
+    return `${showKey(key)}=${hasTrait(key, 'shown') && isPlain ? value : HIDDEN}`;
   });
   const settingLines = lines.filter((line) => !hasTrait(line, 'member'));
   return [...settingLines, '# The current members:', configText(config)].join('\n');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { loadConfig } from '../../../../node/common/config/load-config.ts';
+import { loadConfig, readConfig } from '../../../../node/common/config/load-config.ts';
 import { FINDING_CODES, finding, rankFindings } from '../../../../node/core/boards/finding.ts';
-import { redactText } from '../../../../node/tools/cli/doctor/bundle.ts';
+import { describeConfig, redactText } from '../../../../node/tools/cli/doctor/bundle.ts';
 import { flushFindings } from '../../../../node/tools/cli/doctor/flush-test.ts';
 import { codesIn, rowsOf } from '../../../helpers/repository/pages.ts';
 import { readFile } from '../../../helpers/repository/source-files.ts';
@@ -37,6 +37,32 @@ describe('the findings of picket doctor', () => {
     assert.equal(rate({ count: 1, medianMs: 1500, maxMs: 1500 }), 'error slow-disk');
     assert.equal(rate({ error: 'EIO' }), 'error disk-failed');
     assert.equal(rate({ error: 'EDQUOT' }), 'error disk-full');
+  });
+});
+
+describe('zoo.cfg in a bundle', () => {
+  const show = (line: string) => describeConfig(readConfig(line, { file: '' })).split('\n')[0];
+
+  it('keeps the numbers and keywords of harmless settings', () => {
+    const lines = `picket.repair=true picket.voters=5 picket.voters.delayMs=5000 db.autocreate=false
+      picket.scrub.intervalMs=0 picket.fault.policy=act picket.fault.inputVoltage.limit=4.8
+      maxSessionTimeout=-1 connection_throttle_tokens=100`.split(/\s+/);
+    assert.deepEqual(lines.map(show), lines);
+  });
+
+  it('hides free text, and the value of any key that may hold a secret or a name', () => {
+    const numbers = `picket.mqtt.keyStore.password picket.mqtt.username picket.mqtt.topic picket.ups
+      picket.mqtt.url picket.cluster.keyFile picket.domain.1 ssl.keyStore.password superUser`;
+    const lines = [
+      ...numbers.split(/\s+/).map((key) => `${key}=1234`),
+      ...['picket.repair=hunter2', 'picket.page=hunter2', 'picket.leader.prefer=site=home'],
+    ];
+    for (const line of lines) assert.equal(show(line), line.replace(/=.*/, '=(hidden)'));
+  });
+
+  it('hides unknown keys', () => {
+    assert.equal(show('picket.journal.pin=1234'), '# an unknown key');
+    assert.equal(show('admin.pin=1234'), 'admin.*=(hidden)');
   });
 });
 
