@@ -1,6 +1,6 @@
 /**
  * `run.js FILE ARGUMENT...` compiles one TypeScript tool and runs it. The full build would also
- * type-check all tests, which takes more memory than a board has.
+ * compile all tests, which is slow on a board.
  */
 import path from 'node:path';
 import process from 'node:process';
