@@ -1,4 +1,5 @@
 /** A release's tests, helpers and manual, with today's package in place of its own. */
+import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Release } from '../../../helpers/apache/released.ts';
@@ -24,7 +25,8 @@ export async function checkOutWithTodaysPackage({ commit }: Release): Promise<st
   // The helpers need the release's internal modules, such as its wire format.
   for (const source of sources) compile(path.join(root, source), compiled(source));
   await unpackTodaysPackage(root);
-  fs.writeFileSync(compiled('node/library/index.ts'), "export * from 'picket-zk';\n");
+  const library = sources.find((it) => /^node\/(client\/)?library\/index\.ts$/.test(it));
+  fs.writeFileSync(compiled(library ?? assert.fail('no library')), "export * from 'picket-zk';\n");
   fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(root, 'node_modules'));
   return sources.filter((it) => LIBRARY_TEST.test(it)).map(compiled);
 }
