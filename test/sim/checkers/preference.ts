@@ -1,11 +1,12 @@
 /**
  * `picket.leader.prefer` moves the leader into its domain, and does not make it flap:
  * - Such a transfer leads from outside the domain to a voter in it that has the key, and whose
- *   process has not transferred leadership in the last ten minutes.
- * - It comes at least 30 s after the leader took office.
- * - Once the faults are healed, the leader is in the domain within 90 s, or ten minutes later if
- *   the voters there must wait or a transfer has failed. It then stays.
+ *   process has not transferred leadership within `RECOVERY_MS`.
+ * - It comes at least `SERVED_MS` after the leader took office.
+ * - Once the faults are healed, the leader is in the domain within `DEADLINE_MS`, or
+ *   `RECOVERY_MS` later if the voters there must wait or a transfer has failed. It then stays.
  */
+import { RECOVERY_MS, SERVED_MS } from '../../../node/core/boards/leader-preference.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
@@ -14,9 +15,7 @@ import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'preference';
-const DEADLINE_MS = 90_000;
-const SERVED_MS = 30_000;
-const WAIT_MS = 600_000;
+const DEADLINE_MS = 3 * SERVED_MS;
 
 export class Preference implements Checker {
   private readonly scene: CheckerContext;
@@ -28,6 +27,8 @@ export class Preference implements Checker {
   private readonly excusedSids = new Set<number>();
   /** Leaders whose last transfer into the domain has not succeeded. */
   private readonly failedSids = new Set<number>();
+  /** Leaders that have begun a transfer. One that a fault began may outlast the faults. */
+  private readonly leavingSids = new Set<number>();
 
   constructor(scene: CheckerContext, setup: PreferenceSetup) {
     this.scene = scene;
@@ -38,10 +39,12 @@ export class Preference implements Checker {
     this.transferredAtMs.delete(sid);
     this.ledSinceMs.delete(sid);
     this.failedSids.delete(sid);
+    this.leavingSids.delete(sid);
   }
 
   onZabStep(board: SimBoard, input: Input, outputs: readonly Output[]): void {
     const { sid, clock, peer } = board;
+    if (input.type === 'transferLeadership' && this.ledSinceMs.has(sid)) this.leavingSids.add(sid);
     if (input.type === 'boardDegraded') this.excusedSids.add(sid);
     if (input.type === 'transferLeadership' && input.cause === 'preference')
       this.checkTransfer(board, outputs);
@@ -52,6 +55,7 @@ export class Preference implements Checker {
         this.failedSids.delete(sid);
       }
       if (output.type !== 'role') continue;
+      this.leavingSids.delete(sid);
       const hasLed = this.ledSinceMs.delete(sid);
       if (hasLed && peer?.peer.flushPendingSinceMs != null) this.excusedSids.add(sid);
       if (output.role === 'leading') this.ledSinceMs.set(sid, clock.monotonicMs());
@@ -64,18 +68,17 @@ export class Preference implements Checker {
     const { homeSids, outdatedSid } = this.setup;
     const voters = homeSids.filter((sid) => sid <= plan.participants && sid !== outdatedSid);
     const isSettled = (): boolean => {
-      const sid = ensemble.leader?.sid ?? -1;
-      return homeSids.includes(sid) || sid === outdatedSid;
+      const sid = ensemble.leader?.sid;
+      if (sid === undefined || this.leavingSids.has(sid)) return false;
+      return voters.length === 0 || homeSids.includes(sid) || sid === outdatedSid;
     };
-    if (voters.length > 0) {
-      const startMs = ensemble.time.nowMs;
-      await run(startMs + DEADLINE_MS, isSettled);
-      if (this.failedSids.size > 0 || voters.every((sid) => this.excusedSids.has(sid)))
-        await run(startMs + WAIT_MS + DEADLINE_MS, isSettled);
-      const waitedMs = Math.round(ensemble.time.nowMs - startMs);
-      if (!isSettled())
-        throw new Violation(RULE, `after ${waitedMs} ms, board ${ensemble.leader?.sid} leads`);
-    }
+    const startMs = ensemble.time.nowMs;
+    await run(startMs + DEADLINE_MS, isSettled);
+    const mustWait = this.failedSids.size > 0 || voters.every((sid) => this.excusedSids.has(sid));
+    if (voters.length > 0 && mustWait) await run(startMs + RECOVERY_MS + DEADLINE_MS, isSettled);
+    const waitedMs = Math.round(ensemble.time.nowMs - startMs);
+    if (!isSettled())
+      throw new Violation(RULE, `after ${waitedMs} ms, board ${ensemble.leader?.sid} leads`);
     const { leader } = ensemble;
     await run(ensemble.time.nowMs + 1.5 * SERVED_MS, () => ensemble.leader !== leader);
     if (ensemble.leader !== leader)
@@ -96,7 +99,7 @@ export class Preference implements Checker {
       const { sid, clock } = this.scene.ensemble.board(output.message.sid);
       if (!homeSids.includes(sid) || sid === outdatedSid) fail(`to board ${sid}, an outsider`);
       const agoMs = clock.monotonicMs() - (this.transferredAtMs.get(sid) ?? -Infinity);
-      if (agoMs < WAIT_MS) fail(`to board ${sid}, which did so ${Math.round(agoMs)} ms ago`);
+      if (agoMs < RECOVERY_MS) fail(`to board ${sid}, which did so ${Math.round(agoMs)} ms ago`);
     }
   }
 }

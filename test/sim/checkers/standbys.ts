@@ -65,11 +65,13 @@ export class Standbys implements Checker {
     const { verifier } = this;
     if (verifier === undefined || !hasHaltedSoftly(board)) return;
     if (!verifier.isParticipant(board.sid)) this.haltedStandbys.add(board.sid);
-    const sinceMs = this.scene.ensemble.time.nowMs - DETECTION_MS;
-    const others = [...this.servedAtMs].filter(
-      ([sid, atMs]) => sid !== board.sid && atMs > sinceMs,
-    );
-    if (toleratedFailures(verifier, new Set(others.map(([sid]) => sid))) >= 1) return;
+    const { boards, time } = this.scene.ensemble;
+    const sinceMs = time.nowMs - DETECTION_MS;
+    // The samples miss a server that has only just begun to serve.
+    const others = boards
+      .filter(({ sid, isServing }) => isServing || (this.servedAtMs.get(sid) ?? sinceMs) > sinceMs)
+      .filter((it) => it !== board);
+    if (toleratedFailures(verifier, new Set(others.map(({ sid }) => sid))) >= 1) return;
     throw new Violation(RULE, `board ${board.sid} halts for a soft fault, although it is needed`);
   }
 
