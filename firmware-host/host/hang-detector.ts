@@ -11,7 +11,7 @@ export const HANG_POLL_MS = 80;
 /** A poll that is later than this means that the host agent itself was stalled. */
 const STALL_MS = 120;
 /** Far longer than the estimated time for a multi of 10,000 requests on a slow board. */
-const HANG_TIMEOUT_MS = 10_000;
+export const HANG_TIMEOUT_MS = 10_000;
 
 /** The state in `/proc/PID/stat` of a process that was stopped by a signal. */
 const STOPPED = 'T';

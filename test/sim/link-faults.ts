@@ -3,6 +3,7 @@
  * freeze in a chosen phase, blocked ports and duplicate servers. Each sets a
  * deadline for checkers/recovery.ts.
  */
+import { CAP_MS } from '../../node/core/zab/adaptive-timeout.ts';
 import type { Timeline } from '../helpers/sim/virtual-time.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import type { SimLog } from './world/sim-log.ts';
@@ -55,8 +56,7 @@ export interface Deadline {
 
 const FREEZE_LIMIT_MS = 2000;
 const OUTAGE_LIMIT_MS = 3000;
-const BRIEF_OUTAGE_LIMIT_MS = 4400;
-const FIRST_RAISE_MS = 2400;
+const BRIEF_OUTAGE_LIMIT_MS = CAP_MS + 2000;
 /** If the configured address does not respond, a copy must first wait for a probe. */
 const CLONE_LIMIT_MS = 4000;
 export const BLOCKED_PORT_LIMIT_MS = 10_000;
@@ -153,7 +153,7 @@ export class LinkFaults {
       log.note(0, 'the network is back');
       setAllLinks('heal');
       // A brief outage is a false alarm, and the other silent connections get the raised timeout.
-      const limitMs = forMs < FIRST_RAISE_MS ? BRIEF_OUTAGE_LIMIT_MS : OUTAGE_LIMIT_MS;
+      const limitMs = forMs < CAP_MS ? BRIEF_OUTAGE_LIMIT_MS : OUTAGE_LIMIT_MS;
       this.addDeadline(limitMs, {
         description: `an outage of ${forMs} ms ended`,
       });

@@ -1,6 +1,7 @@
 /** Scripted faults, as an application sees them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { CAP_MS } from '../../../node/core/zab/adaptive-timeout.ts';
 import { Boards } from '../boards.ts';
 import { Stage } from './stage.ts';
 
@@ -101,7 +102,7 @@ test('holders on the followers keep their locks while a hung leader is replaced 
         [],
       );
     },
-    new Boards(3, ['picket.heartbeat.limitMs=2400']),
+    new Boards(3, [`picket.heartbeat.limitMs=${CAP_MS}`]),
   ));
 
 test('an idle client leaves a dead server after its next ping', () =>

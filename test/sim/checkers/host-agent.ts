@@ -2,6 +2,7 @@
  * A host agent sends dying gasps only for incarnations (runs of a server process) that have exited,
  * and never kills a server that is healthy or merely busy.
  */
+import { HANG_TIMEOUT_MS } from '../../../firmware-host/host/hang-detector.ts';
 import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
@@ -9,7 +10,7 @@ import type { Checker } from './checker.ts';
 
 const RULE = 'announced';
 /** A server that is unresponsive for this long is hung. Allows for a slightly fast clock. */
-const HUNG_MS = 9950;
+const HUNG_MS = 0.995 * HANG_TIMEOUT_MS;
 
 interface KnownIncarnation {
   readonly board: SimBoard;

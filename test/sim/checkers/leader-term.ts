@@ -3,10 +3,11 @@ import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { counterOf } from '../../../node/core/zxid.ts';
+import { POLL_MS } from '../../../node/server/runtime/board/board-reports.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 
-/** A leader looks at its learners once a second, so it may miss a shorter presence. */
-const STEADY_MS = 1100;
+/** A leader only polls its learners, so it may miss a shorter presence. */
+const STEADY_MS = POLL_MS + 100;
 const SILENCE_MS = 400;
 
 interface Connection {

@@ -11,6 +11,7 @@
  */
 
 import { decodeTxn } from '../../../node/common/jute/txns.ts';
+import { HEALTH_PERIOD_DELAYS } from '../../../node/core/boards/voter-text.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { type Membership, sidsWithRole } from '../../../node/core/zab/membership/configuration.ts';
 import { configurationIn } from '../../../node/core/zab/membership/reconfig-txn.ts';
@@ -26,7 +27,6 @@ import type { CoverageEvent } from './coverage.ts';
 import { Term } from './leader-term.ts';
 
 const RULE = 'automatic voters';
-const HEALTH_DELAYS = 10;
 /** For rounded timers and crystal error. */
 const TOLERANCE_MS = 20;
 /** Enough to reach the best voters from any others. */
@@ -60,7 +60,8 @@ export class VoterChanges implements Checker {
   constructor(scene: CheckerContext, setup: VotersSetup) {
     this.scene = scene;
     this.setup = setup;
-    this.quietMs = (scene.plan.forbids === undefined ? HEALTH_DELAYS + 2 : 3) * setup.delayMs;
+    this.quietMs =
+      (scene.plan.forbids === undefined ? HEALTH_PERIOD_DELAYS + 2 : 3) * setup.delayMs;
   }
 
   onStart(board: SimBoard): void {
@@ -165,7 +166,7 @@ export class VoterChanges implements Checker {
 
   private checkHealthSwap({ term, promoted, demoted, expect }: Change): void {
     const { nowMs } = this.scene.ensemble.time;
-    const periodMs = HEALTH_DELAYS * this.setup.delayMs - TOLERANCE_MS;
+    const periodMs = HEALTH_PERIOD_DELAYS * this.setup.delayMs - TOLERANCE_MS;
     const hotForMs = (sid: number): number => nowMs - (this.hotMs.get(sid) ?? nowMs);
     expect(promoted.length === demoted.length, 'health is no reason to shrink');
     expect(!demoted.includes(term.leader.sid), 'it should transfer its leadership instead');

@@ -31,7 +31,7 @@ import { isReportDue, ViewSchedule } from './report-schedule.ts';
 import { VoterReports } from './voter-reports.ts';
 import { VoterRisks } from './voter-risks.ts';
 
-const POLL_MS = 1000;
+export const POLL_MS = 1000;
 
 export class BoardReports {
   private readonly options: BoardReportsOptions;
