@@ -1,7 +1,7 @@
 /**
  * With held locks and steady writes, three servers become five and then three others. No session,
- * lock or write is lost, with each kind of protection between the servers. No pause is longer than
- * twice that of a leadership transfer. That comparison needs an otherwise idle machine.
+ * lock or write is lost, with each kind of protection between the servers. The only interruption is
+ * the removed leader's transfer. The pauses are only printed, for the benchmarks page.
  */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -27,11 +27,18 @@ const SETTLE_MS = 500;
 const SIDS = [1, 2, 3, 4, 5, 6, 7, 8];
 /** The reference is the median of these, so that one fast or slow transfer does not decide. */
 const TRANSFERS = 5;
-const ELECTION = /looking for a leader/;
+/** How often each server logs that it votes, takes part in a transfer, and resumes serving. */
+const INTERRUPTIONS = [
+  [/looking for a leader/, 0],
+  [/is now the leader: /, 1],
+  [/\belection: /, 1],
+] as const;
 
 /** Clients that each set their own znode, one write after another. */
 class Load {
   private readonly writers: Promise<void>[] = [];
+  /** When each writer began its last completed write. */
+  private readonly wroteAtMs = new Map<string, number>();
   private longestMs = 0;
   private isStopped = false;
 
@@ -47,6 +54,10 @@ class Load {
     this.longestMs = 0;
     await step();
     await delay(SETTLE_MS);
+    const endMs = performance.now();
+    await until('a write through every server', WAIT_MS, () =>
+      [...this.wroteAtMs.values()].every((atMs) => atMs > endMs),
+    );
     return Math.ceil(this.longestMs);
   }
 
@@ -60,6 +71,7 @@ class Load {
     for (let version = 0; !this.isStopped; version += 1) {
       const startMs = performance.now();
       await client.setData(path, '', version);
+      this.wroteAtMs.set(path, startMs);
       this.longestMs = Math.max(this.longestMs, performance.now() - startMs);
     }
   }
@@ -110,9 +122,9 @@ async function replaceAll(context: TestContext, protection: readonly string[]): 
     });
     transfersMs.push(pauseMs);
   }
-  const countElections = (): number =>
-    SIDS.reduce((sum, sid) => sum + countLogLines(of(sid), sid, ELECTION), 0);
-  const electionsBefore = countElections();
+  const count = (pattern: RegExp): number[] =>
+    SIDS.map((sid) => countLogLines(of(sid), sid, pattern));
+  const before = INTERRUPTIONS.map(([pattern]) => count(pattern));
   const pausesMs: number[] = [];
   for (const voters of [SIDS.slice(0, 5), SIDS.slice(5)]) {
     const pauseMs = await load.pauseOf(async () => {
@@ -135,8 +147,10 @@ async function replaceAll(context: TestContext, protection: readonly string[]): 
     `from 3 to 5 and to 3 others: ${pausesMs.join(' and ')} ms, ratio ${ratio.toFixed(2)}`,
   );
   const logs = ensembles.map((it) => logsOf(it, 20)).join('\n');
-  assert.equal(countElections(), electionsBefore, `a reconfiguration caused an election\n${logs}`);
-  assert.ok(ratio <= 2, `a pause was longer than two transfers\n${logs}`);
+  for (const [index, [pattern, expected]] of INTERRUPTIONS.entries()) {
+    const added = count(pattern).map((lines, at) => lines - (before[index]?.[at] ?? 0));
+    assert.deepEqual(added, Array(SIDS.length).fill(expected), `${pattern}: ${added}\n${logs}`);
+  }
 }
 
 test('without protection', (context) => replaceAll(context, []));
