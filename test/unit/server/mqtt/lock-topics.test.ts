@@ -30,6 +30,8 @@ class Fixture {
   readonly broker = new MemoryBroker();
   readonly tree = new DataTree();
   events: LinkEvents | undefined;
+  /** Runs for each subscription to lock topics. */
+  onSubscribe: ((filter: string, isOptional?: boolean) => void) | undefined;
   private readonly driver = new TreeDriver(this.tree, true);
   private readonly bridges: MqttBridge[] = [];
 
@@ -51,7 +53,13 @@ class Fixture {
       clock: broker.clock,
       newLink: (events) => {
         this.events = events;
-        return broker.createLink(events);
+        const link = broker.createLink(events);
+        const { subscribe } = link;
+        link.subscribe = (filter, qos, onDone, options) => {
+          if (filter.startsWith('picket/lock')) this.onSubscribe?.(filter, options?.isOptional);
+          subscribe(filter, qos, onDone);
+        };
+        return Object.assign(link, { canSelectOthers: true });
       },
     });
     if (hasLocks) bridge.newLockTopics = (it) => new LockTopics(it, () => tree);
@@ -70,11 +78,27 @@ class Fixture {
   }
 
   /** Without a publisher, so that the test takes each message itself. */
-  newLockTopics(): LockTopics {
+  newLockTopics(onWork = (): void => {}): LockTopics {
     const [{ tree }, { clock }, { ring }] = [this, this.broker, this.start()];
-    const options = { base: 'picket', ring, clock, filter: new PathFilter(), onWork() {} };
+    const options = { base: 'picket', ring, clock, filter: new PathFilter(), onWork };
     const rest = { source: treeSource(() => tree), limits: BRIDGE_LIMITS, publishesValues: false };
     return new LockTopics({ ...options, ...rest, appliesAcls: true }, () => tree);
+  }
+
+  /** Takes messages only when told of work. `run` returns the number of waiters in each. */
+  newReader() {
+    const { clock } = this.broker;
+    const waiting: number[] = [];
+    const locks = this.newLockTopics(() => clock.afterIteration(takeAll));
+    function takeAll(): void {
+      for (let item = locks.take(); item !== undefined; item = locks.take())
+        waiting.push(JSON.parse(`${item.payload}`).waiting);
+    }
+    const run = (ms: number): number[] => {
+      clock.time.runFor(ms);
+      return waiting.splice(0);
+    };
+    return { locks, run };
   }
 
   write(request: WriteRequest): void {
@@ -108,7 +132,8 @@ class Fixture {
 describe('a lock topic', () => {
   test('follows the holder, and is cleared when nobody contends', () => {
     const it = new Fixture('/pump');
-    const token = it.contend('/pump/latch-', 1, 'board1');
+    const token = it.contend('/pump/latch-', 1);
+    it.write(setData(nameOf('/pump/latch-', 1), 'board1'));
     it.lead();
     it.contend('/pump/latch-', 2, 'board2');
     it.summary();
@@ -140,6 +165,13 @@ describe('a lock topic', () => {
     it.contend('/c/leases/lease-', 2, 'b');
     it.write(setData('/k', '1'));
     assert.deepEqual(it.summary(), { '/c': 'a 1+1', '/k': 'k 1+1' });
+    it.write(remove(`/k/${'f'.repeat(32)}`));
+    assert.equal(it.summary()['/k'], ' 0+1');
+  });
+
+  test('is not read for a znode that is only named by a UUID', () => {
+    const locks = new Fixture('/jobs').newLockTopics();
+    assert.deepEqual(locks.affectedBy(`/jobs/${'f'.repeat(32)}`), []);
   });
 
   test("has an id only while the contender's own data is public", () => {
@@ -166,6 +198,9 @@ describe('a lock topic', () => {
     assert.equal(item?.redacted?.(), undefined);
     it.write(setAcl(nameOf('/pump/lock-', 1), ONLY_ANA));
     assert.match(`${item?.redacted?.()}`, /"holders":\[{"token":\d+}\]/);
+    it.write(setAcl(nameOf('/pump/lock-', 1), OPEN_ACL_UNSAFE));
+    locks.onChange(nameOf('/pump/lock-', 1));
+    assert.match(`${locks.take()?.payload}`, /secret/);
   });
 
   test('never has an address, binary data or a long text as an id', () => {
@@ -173,6 +208,7 @@ describe('a lock topic', () => {
     const addresses = ['10.0.0.7', 'pi/10.0.0.7:80', 'fe80:0:0:0:0:0:0:1%eth0', '[::1]:2181'];
     const ids = [
       ...addresses,
+      'fe80:0:0:0:0:0:0:1:2181',
       '\0',
       'x'.repeat(1025),
       '',
@@ -183,8 +219,15 @@ describe('a lock topic', () => {
     for (const [i, id] of ids.entries()) it.contend('/rw/__READ__', i, id);
     it.lead(it.start(true, { publishesAll: true }));
     assert.deepEqual(it.summary(), {
-      '/rw': '?,?,?,?,?,?,?,pi-4.local:80,Pump::run,12:30:05 10+0',
+      '/rw': '?,?,?,?,?,?,?,?,pi-4.local:80,Pump::run,12:30:05 11+0',
     });
+  });
+
+  test('cuts an id at 200 characters, but not within one', () => {
+    const it = new Fixture('/pump');
+    it.contend('/pump/lock-', 1, `${'x'.repeat(199)}\u{1f512}`);
+    it.lead();
+    assert.deepEqual(it.summary(), { '/pump': `${'x'.repeat(199)} 1+0` });
   });
 
   test('omits excluded contenders, without promoting those behind them', () => {
@@ -200,6 +243,29 @@ describe('a lock topic', () => {
     assert.deepEqual(it.summary(), { '/pump': 'next 1+0' });
     assert.doesNotMatch(it.takeMessages().join(), /secret|hidden/);
   });
+
+  test('is not published for a semaphore of which only a part is included', () => {
+    const it = new Fixture('/c', '/c/leases', '/c/locks');
+    it.lead(it.start(true, { selection: { include: ['/c/leases'] } }));
+    it.contend('/c/leases/lease-', 1, 'a');
+    assert.deepEqual(it.summary(), {});
+  });
+
+  for (const [count, pauseMs] of [
+    [1, 20],
+    [3000, 150],
+  ] as const) {
+    test(`is read again only after about ${pauseMs} ms, with ${count} contenders`, () => {
+      const it = new Fixture('/pump');
+      for (let i = 0; i < count; i += 1) it.contend('/pump/lock-', i);
+      const { locks, run } = it.newReader();
+      locks.onChange(nameOf('/pump/lock-', 0));
+      assert.deepEqual(run(1), [count - 1]);
+      it.contend('/pump/lock-', count);
+      locks.onChange(nameOf('/pump/lock-', count));
+      assert.deepEqual([run(0.8 * pauseMs), run(0.4 * pauseMs)], [[], [count]]);
+    });
+  }
 
   test('costs one small message for a handover among 1,000 contenders', () => {
     const it = new Fixture('/pump');
@@ -225,6 +291,7 @@ describe('a lock topic', () => {
         return locks.take()?.payload.toString() ?? [];
       });
     locks.onChange(nameOf('/pump/lock-', 0));
+    assert.equal(locks.take(), undefined);
     assert.equal(drain().length, 1);
     locks.onChange(nameOf('/pump/lock-', 0));
     assert.equal(locks.take(), undefined);
@@ -234,6 +301,21 @@ describe('a lock topic', () => {
       drain().map((text) => JSON.parse(text || '{}').waiting),
       [2979],
     );
+  });
+
+  test('counts a holder that has moved up while the queue was read', () => {
+    const it = new Fixture('/pump');
+    for (let i = 0; i < 3000; i += 1) it.contend(i === 0 ? '/pump/__WRIT__' : '/pump/__READ__', i);
+    const locks = it.newLockTopics();
+    locks.onChange(nameOf('/pump/__WRIT__', 0));
+    let item = locks.take();
+    it.write(remove(nameOf('/pump/__WRIT__', 0)));
+    for (let slice = 0; slice < 20; slice += 1) {
+      it.broker.clock.time.runFor(1);
+      item ??= locks.take();
+    }
+    const { holders, holderCount } = JSON.parse(`${item?.payload}`);
+    assert.deepEqual([holders.length, holderCount], [15, 15]);
   });
 });
 
@@ -261,8 +343,21 @@ describe('lock topics', () => {
     it.lead();
     it.broker.retained.delete('picket/cursor');
     it.broker.retained.set('picket/lock/door', '{"path":"/door"}');
+    const report = it.broker.retained.get('picket/lock/a') ?? '';
+    it.broker.retained.set('picket/lock/copy', report.replace('/a', '/gate'));
     it.lead(it.start(false));
-    assert.deepEqual(Object.keys(it.summary()), ['/door']);
+    assert.deepEqual(Object.keys(it.summary()), ['/door', '/copy']);
+    assert.ok(!it.broker.published.some(({ topic }) => topic === 'picket/lock/gate'));
+  });
+
+  test('need no permission to subscribe while off, and are watched while on', () => {
+    const it = new Fixture();
+    const filters: string[] = [];
+    it.onSubscribe = (filter, isOptional) => filters.push(isOptional ? `${filter}?` : filter);
+    it.lead(it.start(false));
+    assert.deepEqual(filters.splice(0), ['picket/lock/#?']);
+    it.lead();
+    assert.deepEqual(filters, ['picket/lock?', 'picket/lock/+/#?', 'picket/lock/#']);
   });
 
   test('return after a broker outage, and never flicker', () => {
@@ -275,6 +370,56 @@ describe('lock topics', () => {
     assert.equal(it.takeMessages().length, 2);
     it.broker.restart(new Map());
     assert.deepEqual(it.summary(), { '/a': 'x 1+0' });
+  });
+
+  test('are swept after a failover only once the locks and delayed changes are published', () => {
+    const paths = Array.from({ length: 1100 }, (_, i) => `/${i}`);
+    const it = new Fixture(...paths);
+    for (const path of paths) it.contend(`${path}/lock-`, 1);
+    const next = it.start();
+    it.lead().stopLeading();
+    for (const path of paths.slice(0, 900)) it.write(setData(path, 'changed'));
+    it.broker.published.length = 0;
+    it.broker.inFlightMax = 10;
+    let eventsAtSweep = 0;
+    it.onSubscribe = () => {
+      eventsAtSweep = it.broker.events.length;
+    };
+    it.lead(next);
+    assert.equal(eventsAtSweep, 900);
+    assert.ok(!it.broker.published.some(({ payload }) => payload.includes('"resync":true')));
+    assert.equal(it.takeMessages().length, paths.length);
+  });
+
+  test('are all found, even if too many change at once', () => {
+    const it = new Fixture('/a');
+    it.contend('/a/lock-', 1);
+    const { locks, run } = it.newReader();
+    for (let i = 0; i < 10_000; i += 1) locks.onChange(nameOf(`/${i}/lock-`, 1));
+    locks.onChange(nameOf('/a/lock-', 1));
+    assert.deepEqual(run(1), [0]);
+  });
+
+  test('alternate with the changes, so that neither starves', () => {
+    const paths = Array.from({ length: 20 }, (_, i) => `/${i}`);
+    const it = new Fixture(...paths);
+    it.lead();
+    it.broker.published.length = 0;
+    for (const path of paths) it.contend(`${path}/lock-`, 1);
+    it.broker.settle();
+    const kinds = it.broker.published.slice(0, 10).map(({ topic }) => topic.split('/')[1]);
+    assert.equal(kinds.filter((kind) => kind === 'lock').length, 5);
+  });
+
+  test('count as overwritten only by another payload, and only while the lock exists', () => {
+    const it = new Fixture('/a');
+    it.contend('/a/lock-', 1);
+    const locks = it.newLockTopics();
+    locks.restart();
+    const own = Buffer.from(locks.take()?.payload ?? '');
+    assert.equal(locks.isOverwrittenBy('picket/lock/a', bytes('other')), true);
+    assert.equal(locks.isOverwrittenBy('picket/lock/a', own), false);
+    assert.equal(locks.isOverwrittenBy('picket/lock/door', bytes('open')), false);
   });
 
   test('are repaired after another client has overwritten one', () => {
