@@ -80,6 +80,15 @@ describe('heat limits', () => {
     assert.deepEqual(await new Machine('noZones', {}, model).limits(), [80, 85]);
   });
 
+  it('never halt a Pi unasked while its firmware throttles, despite a passive trip', async () => {
+    const files = zone(0, 'cpu-thermal', 50, ['passive 70', 'critical 90']);
+    const model = { 'proc/device-tree/model': 'Raspberry Pi 4 Model B Rev 1.4\0' };
+    assert.deepEqual(
+      await new Machine('noZones', {}, { ...files, ...model }).limits(),
+      [80, 85, 88],
+    );
+  });
+
   for (const [name, trips, limits] of [
     ['two passive trips', ['passive 70', 'passive 85', 'critical 115'], [88, 105, 110]],
     ['throttling close to the shutdown', ['passive 85', 'critical 90'], [88, 88, 88]],
@@ -87,10 +96,13 @@ describe('heat limits', () => {
     ['no passive trip', ['active 55', 'hot 95', 'critical 110'], [85, 100, 105]],
     ['a low critical trip alone', ['critical 85'], [60, 75, 80]],
     ['two critical trips', ['critical 120', 'critical 110'], [85, 100, 105]],
+    ['two critical trips, the lower first', ['critical 110', 'critical 120'], [85, 100, 105]],
+    ['a fractional trip', ['critical 85.1'], [60.1, 75.1, 80.1]],
     ['unused passive trips', ['passive 0', 'passive -274', 'critical 110'], [85, 100, 105]],
     ['a passive trip beyond the shutdown', ['passive 120', 'critical 110'], [85, 100, 105]],
     ['an unreadable trip', ['passive x', 'critical x', 'critical 110'], [85, 100, 105]],
     ['absurd critical trips', ['critical 0', 'critical 0.11', 'critical 2147483'], []],
+    ['a placeholder for a critical trip', ['critical 255'], []],
     ['only hot and active trips', ['active 55', 'hot 95'], []],
   ] as const) {
     it(`handle ${name}`, async () => assert.deepEqual(await withTrips(trips).limits(), limits));
@@ -138,6 +150,21 @@ describe('a board with several thermal zones', () => {
       assert.equal(await board.temperature(), celsius === 78 ? 78 : 110);
     }
     assert.deepEqual(await board.actionsAfter(2), ['heat: degrade']);
+  });
+
+  it('applies the passive trip of the cores to a package zone that has none', async () => {
+    const board = withTrips(['critical 115']);
+    board.tree.putAll(zone(1, 'cpu-thermal', 40, ['passive 95', 'critical 115']));
+    assert.deepEqual(await board.limits(), [98, 105, 110]);
+  });
+
+  it("never judges its last reading by another zone's limits while the sensors fail", async () => {
+    const board = withTrips(['critical 90']);
+    board.tree.putAll(zone(1, 'cpu-thermal', 110, ['critical 125']));
+    await board.poll();
+    for (const number of [0, 1]) board.tree.put(`${ZONE}${number}/temp`, '');
+    for (let round = 0; round < 10; round += 1)
+      assert.equal((await board.poll()).critical, undefined);
   });
 
   it('skips failed sensors and absurd readings', async () => {
