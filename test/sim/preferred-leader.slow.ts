@@ -112,6 +112,47 @@ describe('a leader outside the preferred domain', () => {
     await sites.expectLeader(1, 30_000);
   });
 
+  it('stays if a quorum cannot take part in a transfer', async () => {
+    const sites = await Sites.start({ participants: 5 });
+    for (const learner of sites.leader?.peer?.peer.leading?.learners ?? [])
+      learner.supportsTransfer = learner.sid === 1;
+    await sites.expectNoChange(40_000);
+  });
+
+  it('waits a minute after a transfer that ended in an election', async () => {
+    const sites = await Sites.start();
+    await sites.runUntil(21_000);
+    sites.home.drive.stall(8000);
+    await sites.expectLeader(2, 8000);
+    await sites.runFor(1000);
+    sites.leader?.transferLeadership();
+    await sites.expectLeader(3, 2000);
+    await sites.expectNoChange(50_000);
+    await sites.expectLeader(1, 15_000);
+  });
+
+  it('returns after 30 s to a voter that lost the leadership in an outage', async () => {
+    const sites = await Sites.start();
+    await sites.expectLeader(1, 30_000);
+    await sites.expectNoChange(30_000);
+    sites.home.freeze();
+    await sites.runFor(6000);
+    sites.home.thaw();
+    await sites.runFor(2000);
+    await sites.expectNoChange(26_000);
+    await sites.expectLeader(1, 10_000);
+  });
+
+  it('remembers that a voter had damaged data', async () => {
+    const sites = await Sites.start();
+    const peer = sites.home.peer ?? assert.fail();
+    const value = { ...peer.dataStatus, state: 'damaged', reason: 'a snapshot is damaged' };
+    Object.defineProperty(peer, 'dataStatus', { value, configurable: true });
+    await sites.runFor(3000);
+    Reflect.deleteProperty(peer, 'dataStatus');
+    await sites.expectNoChange(40_000);
+  });
+
   it('waits for a voter that is behind', async () => {
     const sites = await Sites.start();
     await sites.runUntil(19_000);

@@ -1,7 +1,11 @@
 /** The rules of `picket.leader.prefer`. Server 3 leads, and server 1 is in the domain. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Follower, LeaderPreference } from '../../../../node/core/boards/leader-preference.ts';
+import {
+  type Follower,
+  isInDomain,
+  LeaderPreference,
+} from '../../../../node/core/boards/leader-preference.ts';
 import { MajorityVerifier } from '../../../../node/core/zab/quorum-verifier.ts';
 
 const REASON = 'picket.leader.prefer is site=home';
@@ -70,4 +74,12 @@ test('failed transfers back off up to ten minutes, until one succeeds', () => {
   assert.deepEqual(attempts, [30, 90, 210, 450, 930, 1530, 2130]);
   rules.recordHandover(2_131_000, true);
   assert.equal(decide(2_132_000), REASON);
+});
+
+test('a domain is matched by both its kind and its name', () => {
+  const domains = new Map([['rack', 'home']]);
+  assert.deepEqual(
+    [isInDomain(domains, 'rack=home'), isInDomain(domains, 'site=home')],
+    [true, false],
+  );
 });
