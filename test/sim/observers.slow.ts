@@ -104,6 +104,7 @@ for (const [kind, plan] of Object.entries(KINDS)) {
         assert.equal(knownRoles()?.length, 4);
         await stage.advance(3500);
         assert.deepEqual(knownRoles(), ['observing'], 'it vouches for no other server');
+        assert.equal(board.peer?.boards.view().mayFail, null);
         const lastSeenMs = board.peer?.boards.view().boards[0]?.sinceMs ?? 0;
         assert.ok(board.clock.wallMs() - lastSeenMs < 5500, 'it dates the silence too early');
         await until(stage, () => !board.isServing, 6600);

@@ -72,6 +72,18 @@ test('a server that advertises heartbeats is pinged, and redialed on timeout', a
   await eventually('a new dial', () => neighbor.accepted.length === 1);
 });
 
+test('an observer that becomes a voter during an election monitors at the full rate', async (t) => {
+  const { port, received, pass: advance, connect } = await startPort(t);
+  await connect({ ...VOTE, heartbeatMs: 100 });
+  await eventually('the first vote', () => received.length === 1);
+  port.startMonitoring(new Set([3]), 4);
+  advance(800);
+  assert.ok(port.isUp(3));
+  port.startMonitoring(new Set([3]));
+  advance(800);
+  assert.ok(!port.isUp(3));
+});
+
 test('a server without ping support is not pinged, and its idle connection stays open', async (t) => {
   const { port, received, pass: advance, connect } = await startPort(t);
   const raw = await connect(VOTE);

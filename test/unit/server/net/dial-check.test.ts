@@ -1,8 +1,9 @@
-/** The probe that precedes the promotion of a standby, on loopback. */
+/** The probe that precedes the promotion of a standby, on loopback, and when probes repeat. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { it } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { DialCheck } from '../../../../node/server/net/peer/dial-check.ts';
 import { encodeProbeResponse } from '../../../../node/server/net/peer/election-identity.ts';
 import { systemNetwork } from '../../../../node/server/net/system-network.ts';
@@ -34,4 +35,22 @@ it('a probe requires both ports, and the expected incarnation', async (t) => {
   await listen(quorum);
   assert.equal(await probe('ab'), null);
   assert.match(`${await probe('cd')}`, /another process responds/);
+});
+
+it('a server that never votes is tested only until the first success', async () => {
+  const timers = new ManualTimers();
+  const options = { tickTimeMs: 2000, network: systemNetwork, security: undefined, timers };
+  const check = new DialCheck({ ...options, addressOf: () => undefined, log: new RecordingLog() });
+  const probed: number[] = [];
+  check.probe = (sid, _boot, done) => done(probed.push(sid) <= 2 ? new Error('refused') : null);
+  const server = { boot: 'ab', isVoter: false };
+  for (let round = 0; round < 3; round += 1) {
+    check.poll([
+      { ...server, sid: 4, isTestedOnce: true },
+      { ...server, sid: 5 },
+    ]);
+    await setImmediate();
+    timers.advance(60_000);
+  }
+  assert.deepEqual(probed, [4, 5, 4, 5, 5]);
 });
