@@ -16,6 +16,7 @@ const PROGRAM_SOURCES = [...TOOLS, 'node', 'firmware-host', 'docs/examples/brows
 const OTHER_SOURCES = ['deploy/debian', 'deploy/release', 'test'];
 /** Holds the hash of the sources from which the parts and the program were each bundled. */
 const STAMP = 'dist/sources.json';
+const MAIN = 'dist/node/cli/main.js';
 /** Where the program is entered, below `dist/node`. */
 const ENTRANCES = ['cli', 'exports', 'LICENSES.txt'];
 
@@ -24,7 +25,7 @@ const [only] = process.argv.slice(2);
 const sources = read(PROGRAM_SOURCES);
 const hash = hashOf(sources);
 const built = lastBuild();
-const isProgramStale = built.program !== hash || !fs.existsSync('dist/node/cli/main.js');
+const isProgramStale = built.program !== hash || !fs.existsSync(MAIN);
 // The bundled program runs without the dependencies, but the tests import them.
 if (isProgramStale || only !== 'program') installMissingDependencies();
 if (!(await build())) process.exitCode = 1;
@@ -49,6 +50,7 @@ async function build() {
 async function replaceBundles(isWhole) {
   const next = `.dist-${process.pid}`;
   process.once('exit', () => fs.rmSync(next, { recursive: true, force: true }));
+  process.once('SIGINT', () => process.exit(130));
   // Imported late, because its dependencies may have just been installed.
   const { bundle, bundleParts } = await import('./bundle.js');
   try {
@@ -58,6 +60,8 @@ async function replaceBundles(isWhole) {
     if (error.errors === undefined) throw error;
     return false;
   }
+  // Another run may have finished first, and be using its program.
+  if (lastBuild().program === hash && fs.existsSync(MAIN)) return true;
   const isUnchanged = hashOf(read(PROGRAM_SOURCES)) === hash;
   fs.mkdirSync('dist', { recursive: true });
   fs.writeFileSync(STAMP, '{}');

@@ -17,6 +17,8 @@ const OPTIONS = {
 };
 /** As esbuild prints them. The replacement has the same length, so the source map stays valid. */
 const RELATIVE_IMPORT = /((?:^(?:import|export|\})(?: .*)? |\bimport\(\s*)"\.[^"\n]*)\.ts"/gm;
+/** The folders of `dist` that bundle.js fills. */
+const BUNDLES = /^node\/(cli|shared|lab|log|replica)\//;
 
 /**
  * `sources` maps paths to contents, and `toolsHash` covers all else that affects the output.
@@ -48,19 +50,22 @@ async function compileIfChanged(file, source, toolsHash) {
   const sourcefile = path.posix.relative(path.posix.dirname(out), file);
   const { code, map } = await transform(source, { ...OPTIONS, sourcefile });
   fs.mkdirSync(path.dirname(out), { recursive: true });
-  fs.writeFileSync(`${out}.map`, map);
-  fs.writeFileSync(out, code.replace(RELATIVE_IMPORT, '$1.js"') + ending);
+  replaceFile(`${out}.map`, map);
+  replaceFile(out, code.replace(RELATIVE_IMPORT, '$1.js"') + ending);
 }
 
-/** In the folders that mirror the sources, only compiled modules have a source map. */
+/** Another run may be loading the file. */
+function replaceFile(file, text) {
+  fs.writeFileSync(`${file}.${process.pid}`, text);
+  fs.renameSync(`${file}.${process.pid}`, file);
+}
+
+/** Apart from the bundles, only compiled modules have a source map. */
 function removeOrphans(modules) {
-  const folders = new Set([...modules].map((file) => /^(node\/)?[^/]+/.exec(file)[0]));
-  for (const folder of folders) {
-    if (!fs.existsSync(`dist/${folder}`)) continue;
-    for (const name of fs.readdirSync(`dist/${folder}`, { recursive: true })) {
-      const [, stem] = /^(.*)\.js\.map$/.exec(`${folder}/${name.replaceAll(path.sep, '/')}`) ?? [];
-      if (stem === undefined || modules.has(`${stem}.ts`)) continue;
-      for (const ending of ['js', 'js.map']) fs.rmSync(`dist/${stem}.${ending}`, { force: true });
-    }
+  if (!fs.existsSync('dist')) return;
+  for (const name of fs.readdirSync('dist', { recursive: true })) {
+    const [, stem] = /^(.*)\.js\.map$/.exec(name.replaceAll(path.sep, '/')) ?? [];
+    if (stem === undefined || modules.has(`${stem}.ts`) || BUNDLES.test(stem)) continue;
+    for (const ending of ['js', 'js.map']) fs.rmSync(`dist/${stem}.${ending}`, { force: true });
   }
 }

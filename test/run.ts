@@ -23,12 +23,12 @@ const FLAGS = [
   ...['--name', '--watch', '--debug'],
 ];
 
-const args = process.argv.slice(2);
+const args = process.argv.slice(2).flatMap(normalize);
 const shard = takeShard(args);
 if (typeof shard === 'string') refuse(shard);
 const pattern = takeNamePattern();
-const parts = args.filter((it) => !it.startsWith('--'));
-const unknown = args.find((it) => it.startsWith('--') && !FLAGS.includes(it));
+const parts = args.filter((it) => !it.startsWith('-'));
+const unknown = args.find((it) => it.startsWith('-') && !FLAGS.includes(it));
 if (unknown !== undefined) refuse(`unknown option ${unknown}; choose from ${FLAGS.join(', ')}`);
 const unmatched = parts.find((it) => selectFiles(['--all', it]).length === 0);
 if (unmatched !== undefined) refuse(`no test file has ${unmatched} in its path; see --list`);
@@ -74,6 +74,12 @@ async function runTests(): Promise<void> {
   } else {
     await runFiles(groupFiles(files.sort((a, b) => rank(a) - rank(b))), concurrency, pattern);
   }
+}
+
+/** An editor passes a file by its absolute path. */
+function normalize(arg: string): string[] {
+  if (arg.startsWith('--name=')) return ['--name', arg.slice('--name='.length)];
+  return [arg.startsWith(`${ROOT}/test/`) ? arg.slice(ROOT.length + 1) : arg];
 }
 
 function takeNamePattern(): RegExp | undefined {

@@ -54,7 +54,7 @@ test('a shard installs what it needs, and an unknown stage runs nothing', () => 
     'npm run suite -- install zookeeper kazoo boards',
     'npm run suite -- slow --short --shard 2/3',
   ]);
-  for (const stage of ['slwo', 'lint=1/2', 'slow=1']) {
+  for (const stage of ['slwo', 'lint=1/2', 'slow=1', 'slow=0/3', 'slow=4/3']) {
     const { status, stderr, calls } = runCi(['lint', stage]);
     assert.match(stderr, /^unknown stage .*choose from lint quick/);
     assert.deepEqual([status, calls], [2, []]);

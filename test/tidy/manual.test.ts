@@ -11,6 +11,7 @@ import { KNOWN_KEYS } from '../../node/common/config/keys/known-keys.ts';
 import { KEY_ROWS } from '../../node/common/config/keys/picket-keys.ts';
 import { readPicketKeys } from '../../node/common/config/keys/picket-values.ts';
 import { Findings, Settings } from '../../node/common/config/settings.ts';
+import { CAP_MS } from '../../node/core/zab/adaptive-timeout.ts';
 import { FOUR_LETTER_WORDS } from '../../node/server/admin/words/four-letter.ts';
 import { exitCodeTable } from '../../node/server/runtime/exit-codes.ts';
 import {
@@ -179,6 +180,12 @@ describe('the reference tables', () => {
       const pattern = new RegExp(`(^| )${range}(?!\\w)`);
       assert.match(description, pattern, `${key}: the description should say "${range}"`);
     }
+  });
+
+  it('give the cap of the heartbeat timeout', () => {
+    const { text } = readFile('docs/reference/configuration.md');
+    const [, seconds] = /It stops at ([\d.]+) s/.exec(text) ?? [];
+    assert.equal(Number(seconds), CAP_MS / 1000, 'see "Failure detection" in configuration.md');
   });
 
   it('list exactly the exit codes, with the same wording', () => {

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { ALL_SUITES } from '../helpers/runner/release-suites.ts';
 import { OMITTED_FILES } from '../helpers/runner/short-run.ts';
-import { selectFiles, TESTS_DIR } from '../helpers/runner/test-files.ts';
+import { groupFiles, nameOf, selectFiles, TESTS_DIR } from '../helpers/runner/test-files.ts';
 import { tempDir } from '../helpers/system/temp-dir.ts';
 
 const STEPS = [...ALL_SUITES.values()].flatMap(({ steps }) => steps.map((it) => it.split(/\s+/)));
@@ -90,11 +90,21 @@ test('npm test finds a subject in every tier, and refuses what selects nothing',
     ],
     [['catalog', 'nothing-like-it'], /no test file has nothing-like-it/],
     [['catalog', '--slwo'], /unknown option --slwo/],
+    [['catalog', '-w'], /unknown option -w/],
   ] as const) {
     const { status, stderr } = run(...args);
     assert.match(stderr, message);
     assert.equal(status, 2);
   }
+});
+
+test('a run keeps its group of files while another run groups the same folder', () => {
+  const [group = ''] = groupFiles(selectFiles(['zab/stalled-journal', 'zab/relaxed-observers']));
+  assert.equal(nameOf(group), 'unit/core/zab/');
+  const args = [`${TESTS_DIR}/run.js`, 'zab/election-story', 'zab/observer-election'];
+  const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8', env: {} });
+  assert.match(stdout, / s {2}unit\/core\/zab\/\n/);
+  assert.match(fs.readFileSync(group, 'utf8'), /stalled-journal/);
 });
 
 test('--short omits exactly the listed files, and refuses to run nothing', () => {

@@ -1,6 +1,8 @@
 /** Finds the compiled test files, and groups them into processes. */
 import fs from 'node:fs';
 import path from 'node:path';
+import process from 'node:process';
+import { pathToFileURL } from 'node:url';
 
 export const TESTS_DIR = path.resolve(import.meta.dirname, '../..');
 /** The option that selects each tier, and the suffix of its files. */
@@ -13,7 +15,8 @@ export const TIERS = {
 
 /** In a group, a top-level hook or a V8 flag would also affect the tests of the other files. */
 const AFFECTS_PROCESS = /^(before|after)(Each)?\(|node:v8/m;
-const GROUPS_DIR = path.join(TESTS_DIR, 'groups');
+/** One for each process, because two runs may select different files of a folder. */
+const GROUPS_DIR = path.join(TESTS_DIR, `groups-${process.pid}`);
 
 /** The files that these arguments of `npm test` select. */
 export function selectFiles(args: readonly string[]): string[] {
@@ -31,9 +34,10 @@ export function selectFiles(args: readonly string[]): string[] {
     .filter((file) => parts.length === 0 || matches(file));
 }
 
-/** The path of a compiled file's source, below `test`. */
+/** The path below `test` of a compiled file's source, or of a group's folder. */
 export function nameOf(file: string): string {
-  return path.relative(TESTS_DIR, file).replaceAll(path.sep, '/').replace(/js$/, 'ts');
+  const name = path.relative(TESTS_DIR, file).replaceAll(path.sep, '/');
+  return name.replace(/^groups-\d+\/(.*)\.js$/, '$1/').replace(/js$/, 'ts');
 }
 
 /** Takes a result of `nameOf`. The other tests only import modules, and so start sooner. */
@@ -47,6 +51,7 @@ export function needsProgram(name: string): boolean {
  * no state behind that the next file could notice.
  */
 export function groupFiles(files: readonly string[]): string[] {
+  process.once('exit', () => fs.rmSync(GROUPS_DIR, { recursive: true, force: true }));
   const groups = new Map<string, string[]>();
   for (const file of files) {
     const folder = path.relative(TESTS_DIR, path.dirname(file));
@@ -60,9 +65,9 @@ export function groupFiles(files: readonly string[]): string[] {
 }
 
 function writeGroup(folder: string, files: readonly string[]): string {
-  const file = path.join(GROUPS_DIR, `${folder.replaceAll(path.sep, '-')}.js`);
-  const imports = files.map((each) => `import '${path.relative(GROUPS_DIR, each)}';\n`);
-  fs.mkdirSync(GROUPS_DIR, { recursive: true });
+  const file = path.join(GROUPS_DIR, `${folder}.js`);
+  const imports = files.map((each) => `import ${JSON.stringify(pathToFileURL(each))};\n`);
+  fs.mkdirSync(path.dirname(file), { recursive: true });
   fs.writeFileSync(file, imports.join(''));
   return file;
 }

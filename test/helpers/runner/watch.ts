@@ -26,10 +26,12 @@ export async function watch(args: readonly string[]): Promise<never> {
 /** A recursive watch of Node.js 20 loses a file once an editor has replaced it. */
 function awaitChange(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
+    const onChange = (_: string, name: string | null): void => {
+      if (WATCHED_FILE.test(name ?? '')) setTimeout(resolve, SETTLE_MS);
+    };
+    fs.watch(ROOT, { signal }, onChange);
     const add = (folder: string): void => {
-      fs.watch(folder, { signal }, (_, name) => {
-        if (WATCHED_FILE.test(name ?? '')) setTimeout(resolve, SETTLE_MS);
-      });
+      fs.watch(folder, { signal }, onChange);
       for (const entry of fs.readdirSync(folder, { withFileTypes: true }))
         if (entry.isDirectory() && entry.name !== 'fixtures') add(path.join(folder, entry.name));
     };

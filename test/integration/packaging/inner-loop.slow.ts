@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import process from 'node:process';
 import { before, beforeEach, test } from 'node:test';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program } from '../../helpers/system/processes.ts';
@@ -11,10 +12,10 @@ const COPIED = [
   ...['node', 'firmware-host', 'scripts', 'deploy/bin', 'docs/examples/browser'],
   ...['package.json', 'package-lock.json', 'tsconfig.json', 'test/run.ts', 'test/helpers'],
 ];
-const MODULE = 'node/core/answer.ts';
+const MODULE = 'node/new/answer.ts';
 const UNIT_TEST = `
 import { test } from 'node:test';
-import { ANSWER } from '../../node/core/answer.ts';
+import { ANSWER } from '../../node/new/answer.ts';
 test('the first', () => { if (ANSWER !== 42) throw new Error(\`the answer is \${ANSWER}\`); });
 test('the second', () => {});
 `;
@@ -71,8 +72,8 @@ test('a unit test sees each edit, and waits for no type check and no other modul
 
 test('a syntax error, a deleted module or a cut output never leaves the old code', async () => {
   write(MODULE, 'export const ANSWER = ;');
-  await expectRun(['answer'], 1, /^node\/core\/answer\.ts:1:23: Unexpected ";"\n$/);
-  fs.rmSync(at(MODULE));
+  await expectRun(['answer'], 1, /^node\/new\/answer\.ts:1:23: Unexpected ";"\n$/);
+  fs.rmSync(path.dirname(at(MODULE)), { recursive: true });
   await expectRun(['answer'], 1, /Cannot find module .*answer\.js/);
   write(MODULE, 'export const ANSWER = 42;');
   fs.truncateSync(at('dist/test/unit/answer.test.js'), 0);
@@ -87,12 +88,14 @@ test('a test of the command gets a current bundle, and an outdated one is remove
   write(main, `${fs.readFileSync(at(main), 'utf8')}console.log('edited');`);
   assert.doesNotMatch(await expectRun(['answer'], 0, /# pass 2/), /Building/);
   assert.ok(!fs.existsSync(at('dist/node/cli/main.js')));
+  const command = new Program(process.execPath, ['deploy/bin/picket.js'], { cwd: clone });
+  await command.waitFor(/^Picket has no build of the current sources: npm run build/);
   await expectRun(['version.test'], 1, /Building the program.*edited/s);
 });
 
 test('--name selects tests, and fails if it selects none', async () => {
   write(MODULE, 'export const ANSWER = 43;');
-  await expectRun(['answer', '--name', 'sec.nd'], 0, /# pass 1\n# fail 0/);
+  await expectRun([at('test/unit/answer.test.ts'), '--name=sec.nd'], 0, /# pass 1\n# fail 0/);
   await expectRun(['answer', '--name', 'third'], 2, /no test that matches \/third\/ has run/);
   await expectRun(['answer', '--name', '('], 2, /--name takes a regular expression/);
 });

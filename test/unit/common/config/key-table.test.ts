@@ -11,7 +11,7 @@ import {
   SERVER_KEYS,
 } from '../../../../node/common/config/keys/picket-keys.ts';
 import { readConfig } from '../../../../node/common/config/load-config.ts';
-import { readFile } from '../../../helpers/repository/source-files.ts';
+import { filesIn, readFile } from '../../../helpers/repository/source-files.ts';
 
 /** Each key accepts one of these that is not its default. A new format may need another. */
 const GOOD = ['true', 'false', '/a', 'a', 'a=b', 'gpio6', 'mqtts://broker'];
@@ -60,6 +60,19 @@ describe('every picket.* key', () => {
     for (const key of KEY_ROWS.keys()) {
       assert.notDeepEqual(load(...neededLines(key), goodLine(key)).values[key], defaults[key], key);
     }
+  });
+
+  it('is used outside the table', () => {
+    const sources = [...filesIn('node', '.ts'), ...filesIn('firmware-host', '.ts')]
+      .filter(({ name }) => !name.endsWith('/picket-keys.ts'))
+      .map(({ text }) => text)
+      .join();
+    // The readers of these families compose the names.
+    const family = /^picket\.(fault\.(?!policy)|mqtt\.(keyStore|enabledProtocols|ciphersuites))/;
+    const unused = [...KEY_ROWS.keys()].filter(
+      (it) => !family.test(it) && !sources.includes(`'${it}'`),
+    );
+    assert.deepEqual(unused, []);
   });
 
   it('rejects a bad value, and a number outside its range', () => {
