@@ -16,18 +16,16 @@ const PROGRAM_SOURCES = [...TOOLS, 'node', 'firmware-host', 'docs/examples/brows
 const OTHER_SOURCES = ['deploy/debian', 'deploy/release', 'test'];
 /** Holds the hash of the sources from which the parts and the program were each bundled. */
 const STAMP = 'dist/sources.json';
-const MAIN = 'dist/node/cli/main.js';
-/** Where the program is entered, below `dist/node`. */
-const ENTRANCES = ['cli', 'exports', 'LICENSES.txt'];
 
 expectRecentNode();
 const [only] = process.argv.slice(2);
+const changedAt = changeTimes();
 const sources = read(PROGRAM_SOURCES);
 const hash = hashOf(sources);
 const built = lastBuild();
-const isProgramStale = built.program !== hash || !fs.existsSync(MAIN);
+const isStale = built.parts !== hash || (only !== 'modules' && built.program !== hash);
 // The bundled program runs without the dependencies, but the tests import them.
-if (isProgramStale || only !== 'program') installMissingDependencies();
+if (isStale || only !== 'program') installMissingDependencies();
 if (!(await build())) process.exitCode = 1;
 
 async function build() {
@@ -36,16 +34,16 @@ async function build() {
     const all = new Map([...sources, ...read(OTHER_SOURCES)]);
     if (!(await compile(all, hashOf(read(TOOLS))))) return false;
   }
-  if (!isProgramStale) return true;
-  if (only === 'modules') return built.parts === hash || (await replaceBundles(false));
-  announce(`Building the program (${fs.existsSync(STAMP) ? 'sources changed' : 'not built yet'})`);
+  if (!isStale) return true;
+  // After an edit that was undone, only the parts are out of date.
+  if (only === 'modules' || built.program === hash) return await replaceBundles(false);
+  announce(`Building the program (${built.program ? 'sources changed' : 'not built yet'})`);
   return await replaceBundles(true);
 }
 
 /**
  * Bundles in a temporary directory, so the previous build survives an error. The whole program
- * takes too long for a unit test, which gets only the parts that modules load. The outdated
- * program is then removed, so that nothing can run it by mistake.
+ * takes too long for a unit test, which gets only the parts that modules load.
  */
 async function replaceBundles(isWhole) {
   const next = `.dist-${process.pid}`;
@@ -61,16 +59,15 @@ async function replaceBundles(isWhole) {
     return false;
   }
   // Another run may have finished first, and be using its program.
-  if (lastBuild().program === hash && fs.existsSync(MAIN)) return true;
-  const isUnchanged = hashOf(read(PROGRAM_SOURCES)) === hash;
-  fs.mkdirSync('dist', { recursive: true });
-  fs.writeFileSync(STAMP, '{}');
-  // Until the program is replaced, its running servers keep the chunks that they load on demand.
-  for (const name of isWhole ? [...ENTRANCES, 'shared', 'lab'] : ENTRANCES)
+  if (isWhole && lastBuild().program === hash) return true;
+  // esbuild reads the files itself, and may have seen an edit that has been undone since.
+  const current = changeTimes() === changedAt ? hash : 'mixed';
+  const program = isWhole ? current : lastBuild().program;
+  fs.rmSync(STAMP, { force: true });
+  for (const name of isWhole ? ['cli', 'exports', 'shared', 'lab'] : [])
     fs.rmSync(`dist/node/${name}`, { recursive: true, force: true });
   moveInto('dist', next);
-  if (isUnchanged)
-    fs.writeFileSync(STAMP, JSON.stringify({ parts: hash, program: isWhole && hash }));
+  fs.writeFileSync(STAMP, JSON.stringify({ parts: current, program }));
   return true;
 }
 
@@ -88,19 +85,29 @@ function announce(step) {
   process.stderr.write(`${step}...\n`);
 }
 
+/** The source files below `roots`, as pairs of path and change time. */
+function list(roots) {
+  return roots.flatMap((file) => {
+    const stat = fs.statSync(file, { throwIfNoEntry: false });
+    if (stat === undefined || file === 'test/fixtures') return [];
+    if (stat.isDirectory())
+      return list(
+        fs
+          .readdirSync(file)
+          .sort()
+          .map((it) => `${file}/${it}`),
+      );
+    return /\.(tsx?|c?js|json|css|html|svg|sh)$/.test(file) ? [[file, stat.ctimeMs]] : [];
+  });
+}
+
+function changeTimes() {
+  return list(PROGRAM_SOURCES).join();
+}
+
 /** The contents of the source files, by path. */
 function read(roots) {
-  const files = new Map();
-  const add = (file) => {
-    const stat = fs.statSync(file, { throwIfNoEntry: false });
-    if (stat?.isDirectory() && file !== 'test/fixtures') {
-      for (const name of fs.readdirSync(file).sort()) add(`${file}/${name}`);
-    } else if (stat !== undefined && /\.(tsx?|c?js|json|css|html|svg|sh)$/.test(file)) {
-      files.set(file, fs.readFileSync(file));
-    }
-  };
-  roots.forEach(add);
-  return files;
+  return new Map(list(roots).map(([file]) => [file, fs.readFileSync(file)]));
 }
 
 /** Hashes contents, because modification times change with every checkout. */
@@ -112,7 +119,8 @@ function hashOf(files) {
 
 function lastBuild() {
   try {
-    return JSON.parse(fs.readFileSync(STAMP));
+    const { parts, program } = JSON.parse(fs.readFileSync(STAMP));
+    return fs.existsSync('dist/node/cli/main.js') ? { parts, program } : { parts };
   } catch {
     return {};
   }

@@ -1,6 +1,5 @@
 /** `npm test`: selects test files by tier and path, and runs them. README.md has the options. */
 import { spawnSync } from 'node:child_process';
-import fs from 'node:fs';
 import os from 'node:os';
 import process from 'node:process';
 import { ROOT } from './helpers/repository/source-files.ts';
@@ -23,6 +22,7 @@ const FLAGS = [
   ...['--name', '--watch', '--debug'],
 ];
 
+const { npm_lifecycle_event } = process.env;
 const args = process.argv.slice(2).flatMap(normalize);
 const shard = takeShard(args);
 if (typeof shard === 'string') refuse(shard);
@@ -54,8 +54,8 @@ if (args.includes('--list')) {
 } else {
   if (!hasTier && parts.length > 0 && others.length > 0) process.stdout.write(`${hint}\n`);
   if (isShort) process.stdout.write('--short omits some tests; see test/README.md.\n');
-  // The build has removed the program if it was out of date.
-  if (files.map(nameOf).some(needsProgram) && !fs.existsSync(`${ROOT}/dist/node/cli/main.js`))
+  // A suite has built the program already, and must keep it although the sources change.
+  if (files.map(nameOf).some(needsProgram) && npm_lifecycle_event !== 'suite')
     runNode(['scripts/build.js', 'program']);
   await runTests();
 }

@@ -26,10 +26,7 @@ function howToBuild() {
   const relative = path.relative(process.cwd(), home);
   const folder = relative.startsWith('..') ? path.resolve(home) : relative;
   const shown = /^[\w./-]+$/.test(folder) ? folder : `'${folder}'`;
-  // A unit test removes the program if its sources have changed.
-  const hasBuilt = fs.existsSync(path.join(home, 'dist/node/shared'));
-  const problem = hasBuilt ? 'has no build of the current sources' : 'is not built yet';
-  return `Picket ${problem}: ${isInHome ? '' : `cd ${shown} && `}npm run build`;
+  return `Picket is not built yet: ${isInHome ? '' : `cd ${shown} && `}npm run build`;
 }
 
 /** npm records the origin of locally installed packages, but not of global ones. */

@@ -13,7 +13,7 @@ import {
   readFile,
   type SourceFile,
 } from '../helpers/repository/source-files.ts';
-import { nameOf, needsProgram, selectFiles } from '../helpers/runner/test-files.ts';
+import { nameOf, selectFiles } from '../helpers/runner/test-files.ts';
 
 const LINE_MAX = 100;
 
@@ -130,18 +130,6 @@ describe('npm test', () => {
     const run = selectFiles(['--all']).map((file) => `test/${nameOf(file)}`);
     assert.deepEqual(run.sort(), written.map(({ name }) => name).sort());
     assert.match(readFile('package.json').text, /"test": "node .*dist\/test\/run\.js"/);
-  });
-
-  it('builds the program for every test that starts it', () => {
-    const files = tests.filter(({ name }) => /\.(test|slow|long)\.ts$/.test(name));
-    const starters = files.filter(({ text }) => importsOf(text).join().includes('run-picket.ts'));
-    assert.ok(starters.length > 10);
-    const unserved = starters.filter(({ name }) => !needsProgram(name.slice('test/'.length)));
-    assert.deepEqual(
-      unserved.map(({ name }) => name),
-      [],
-      'move these to test/integration',
-    );
   });
 });
 

@@ -1,9 +1,13 @@
 /** Runs the `picket` command as a subprocess. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
+import { nameOf, needsProgram } from '../runner/test-files.ts';
 import { type ProcessOptions, Program, SOURCE_MAPS } from '../system/processes.ts';
 
-export const MAIN = path.resolve(import.meta.dirname, '../../../node/cli/main.js');
+/** For a test that gets no current program, the path says so in the error of a missing file. */
+export const MAIN = needsProgram(nameOf(process.argv[1] ?? ''))
+  ? path.resolve(import.meta.dirname, '../../../node/cli/main.js')
+  : '/the-program-is-not-built-for-this-test/move-it-to-test-integration.js';
 
 export interface RunOptions extends ProcessOptions {
   /** Replaces `node MAIN`, for example with another release. */

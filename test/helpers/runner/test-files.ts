@@ -42,7 +42,9 @@ export function nameOf(file: string): string {
 
 /** Takes a result of `nameOf`. The other tests only import modules, and so start sooner. */
 export function needsProgram(name: string): boolean {
-  return !/^(sim\/|scenario\/|(unit|tidy)\/.*\.test\.ts$)/.test(name);
+  return !/^(sim|scenario)\/.*\.(test|slow|long)\.ts$|^(unit|tidy)\/(.*\.test\.ts|.*\/)?$/.test(
+    name,
+  );
 }
 
 /**

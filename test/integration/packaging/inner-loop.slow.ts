@@ -4,8 +4,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { before, beforeEach, test } from 'node:test';
+import { readOrEmpty } from '../../../node/common/formats/optional-files.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { Program } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const COPIED = [
@@ -13,6 +14,7 @@ const COPIED = [
   ...['package.json', 'package-lock.json', 'tsconfig.json', 'test/run.ts', 'test/helpers'],
 ];
 const MODULE = 'node/new/answer.ts';
+const COMMAND = 'node/tools/cli/main.ts';
 const UNIT_TEST = `
 import { test } from 'node:test';
 import { ANSWER } from '../../node/new/answer.ts';
@@ -80,17 +82,32 @@ test('a syntax error, a deleted module or a cut output never leaves the old code
   await expectRun(['answer'], 0, /# pass 2/);
 });
 
-test('a test of the command gets a current bundle, and an outdated one is removed', async () => {
+test('a test of the command gets a current bundle, and a unit test gets none', async (t) => {
   await expectRun(['version.test'], 1, /Building the program.*^ +\d+\.\d+\.\d+$/ms);
-  await expectRun(['answer'], 0, /# pass 2/);
+  write(COMMAND, `${fs.readFileSync(at(COMMAND), 'utf8')}console.log('edited');`);
+  write('test/unit/misplaced.test.ts', COMMAND_TEST);
+  t.after(() => fs.rmSync(at('test/unit/misplaced.test.ts')));
+  const output = await expectRun(['misplaced'], 1, /move-it-to-test-integration/);
+  assert.doesNotMatch(output, /Building/);
+  // Another run may be using it.
   assert.ok(fs.existsSync(at('dist/node/cli/main.js')));
-  const main = 'node/tools/cli/main.ts';
-  write(main, `${fs.readFileSync(at(main), 'utf8')}console.log('edited');`);
-  assert.doesNotMatch(await expectRun(['answer'], 0, /# pass 2/), /Building/);
-  assert.ok(!fs.existsSync(at('dist/node/cli/main.js')));
-  const command = new Program(process.execPath, ['deploy/bin/picket.js'], { cwd: clone });
-  await command.waitFor(/^Picket has no build of the current sources: npm run build/);
   await expectRun(['version.test'], 1, /Building the program.*edited/s);
+});
+
+test('an edit that is undone during a build does not stay in the program', async () => {
+  const original = `${fs.readFileSync(at(COMMAND), 'utf8')}\n`;
+  write(COMMAND, original);
+  const build = new Program(process.execPath, ['scripts/build.js'], { cwd: clone });
+  await build.waitFor(/Building the program/, TIMEOUT_MS);
+  write(COMMAND, `${original}console.log('undone');`);
+  const hasEdit = (folder: string) =>
+    readOrEmpty(at(`${folder}/node/cli/main.js`)).includes('undone');
+  await until('the edit in a bundle', TIMEOUT_MS, () =>
+    [`.dist-${build.pid}`, 'dist'].some(hasEdit),
+  );
+  write(COMMAND, original);
+  await build.awaitSuccess(TIMEOUT_MS);
+  assert.doesNotMatch(await expectRun(['version.test'], 1, /Building the program/), /undone/);
 });
 
 test('--name selects tests, and fails if it selects none', async () => {
