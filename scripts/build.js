@@ -25,7 +25,7 @@ const hash = hashOf(sources);
 const built = lastBuild();
 const isStale = built.parts !== hash || (only !== 'modules' && built.program !== hash);
 // The bundled program runs without the dependencies, but the tests import them.
-if (isStale || only !== 'program') installMissingDependencies();
+if (isStale || only !== 'program') installMissingDependencies({ isForProgram: only === 'program' });
 if (!(await build())) process.exitCode = 1;
 
 async function build() {

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { installMissingDependencies } from './dependencies.js';
 
-installMissingDependencies();
+installMissingDependencies({ isForProgram: true });
 const { build } = await import('esbuild');
 const [file] = process.argv.splice(2, 1);
 // The tools find the checkout three levels above themselves.

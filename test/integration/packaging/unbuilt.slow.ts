@@ -89,6 +89,7 @@ test('npm start installs and builds; the program is rebuilt only when its source
   const start = new Program('npm', ['start', '--silent', '--', '--help'], { cwd: clone, env });
   assert.equal((await start.exited).code, 0, start.output);
   assert.match(start.output, /^Installing.*Building the program \(not built yet\).*picket up/s);
+  assert.ok(!fs.existsSync(path.join(clone, 'node_modules/@biomejs')), 'it needs no linter');
   const build = async (): Promise<[number | null, string]> => {
     const program = new Program(process.execPath, ['scripts/build.js', 'program'], { cwd: clone });
     return [(await program.exited).code, program.output];
