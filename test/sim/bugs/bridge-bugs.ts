@@ -222,6 +222,15 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     seedsMax: 5,
   },
   {
+    name: 'holder-address-published',
+    description: "a lock's report has the address that Curator stores",
+    file: 'server/mqtt/lock-topics',
+    from: '!isText(bytes) || hasAddress',
+    to: '!isText(bytes)',
+    narrow: lockPlan('reliable'),
+    seedsMax: 5,
+  },
+  {
     name: 'hung-leader-overwrites-state',
     description: 'a late message from a former leader overwrites newer retained state',
     file: 'server/mqtt/publisher',

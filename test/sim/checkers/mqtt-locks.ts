@@ -14,6 +14,8 @@ import { isPublic } from './mqtt-history.ts';
 
 export const LOCK = 'picket/lock';
 const RULE = 'lock topics';
+/** Matches the workload's ids, and not its address. */
+const ID = /^\w+$/;
 
 /** Returns what a report that is being sent must not reveal. */
 export function findLockLeak(
@@ -24,14 +26,16 @@ export function findLockLeak(
   const filter = new PathFilter(selection);
   for (const { id, token } of JSON.parse(payload || '{}').holders ?? []) {
     const node = [...tree.all()].find((it) => it.czxid === token);
-    if (
-      node === undefined ||
-      (filter.isSelected(node.path) && [undefined, idOf(node)].includes(id))
-    )
-      continue;
+    if (node === undefined || (filter.isSelected(node.path) && mayShow(id, node))) continue;
     return new Violation(RULE, `${payload} reveals too much of ${node.path}`);
   }
   return undefined;
+}
+
+/** A report that waited in the outbox may have an id that a write has replaced since. */
+function mayShow(id: string | undefined, node: Znode): boolean {
+  if (id === undefined || id === idOf(node)) return true;
+  return node.version > 0 && isPublic(node.acl) && ID.test(id);
 }
 
 export function checkLockTopics(
@@ -68,5 +72,5 @@ function reportOf(tree: DataTree, path: string, filter: PathFilter): string | un
 
 function idOf({ acl, data }: Znode): string | undefined {
   const text = Buffer.from(data ?? []).toString();
-  return isPublic(acl) && /^\w+$/.test(text) ? text : undefined;
+  return isPublic(acl) && ID.test(text) ? text : undefined;
 }
