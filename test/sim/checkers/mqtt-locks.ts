@@ -14,7 +14,7 @@ import { isPublic } from './mqtt-history.ts';
 
 export const LOCK = 'picket/lock';
 const RULE = 'lock topics';
-/** Matches the workload's ids, and not its address. */
+/** The workload stores holder ids and an IP address. This matches only the ids. */
 const ID = /^\w+$/;
 
 /** Returns what a report that is being sent must not reveal. */
@@ -32,7 +32,7 @@ export function findLockLeak(
   return undefined;
 }
 
-/** A report that waited in the outbox may have an id that a write has replaced since. */
+/** A setData can change the holder's id while the report is queued, so an older id is no leak. */
 function mayShow(id: string | undefined, node: Znode): boolean {
   if (id === undefined || id === idOf(node)) return true;
   return node.version > 0 && isPublic(node.acl) && ID.test(id);
