@@ -7,6 +7,9 @@ const DAY_MS = 86_400_000;
 const REPORTED_MAX = 4;
 const TEXT_CHARS_MAX = 120;
 
+/** The `key` of the certificate that the MQTT broker presents. */
+export const BROKER_CERTIFICATE_KEY = 'picket.mqtt.url';
+
 /** The earliest-expiring certificate in one store. */
 export interface CertificateExpiry {
   /** The zoo.cfg key that names the store. */

@@ -4,6 +4,7 @@
 import type net from 'node:net';
 import tls, { type TLSSocket } from 'node:tls';
 import mqtt, { type IClientOptions, type MqttClient, type MqttProtocol } from 'mqtt';
+import { BROKER_CERTIFICATE_KEY, isExpiring } from '../../core/certificate-expiry.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { buildMqttTls, CA_FILE_KEY, isTlsBroker } from '../config/keys/mqtt-tls-keys.ts';
@@ -11,8 +12,13 @@ import type { TlsConfig } from '../config/keys/tls-keys.ts';
 import { connectTcp } from '../names/resolver.ts';
 import { loadCredentials, TlsCredentials } from './credentials.ts';
 import { dialTls } from './dial.ts';
+import { recordExpiry } from './expiry.ts';
+import { peerChain } from './explain.ts';
+import { subjectName } from './names.ts';
 
 const DEFAULT_PORTS = new Map(Object.entries({ mqtt: 1883, mqtts: 8883, ws: 80, wss: 443 }));
+const RECHECK_MS = 300_000;
+const HANDSHAKE_MS_MAX = 10_000;
 
 /** `onSocket` receives the socket before it connects, even if a WebSocket wraps it. */
 export type Connect = (
@@ -24,6 +30,7 @@ export class BrokerDialer {
   private readonly url: string;
   private readonly config: TlsConfig | undefined;
   private credentials: TlsCredentials | undefined;
+  private brokerExpiresAtMs = Number.POSITIVE_INFINITY;
 
   constructor(url: string, config: TlsConfig | undefined) {
     this.url = url;
@@ -46,9 +53,26 @@ export class BrokerDialer {
     return connectWith(url, () => this.dial(credentials));
   }
 
-  /** Reloads the stores periodically, so that renewing a certificate clears its expiry warning. */
+  /**
+   * Reloads the stores periodically, so that renewing a certificate clears its expiry warning. An
+   * open connection does not show the broker's renewal, so that takes a handshake of its own.
+   */
   watch(timers: Timers, log: Log): Cancel | undefined {
-    return this.config && this.credentials?.watch(timers, log);
+    const { credentials } = this;
+    if (credentials === undefined) return undefined;
+    const stopReloading = this.config && credentials.watch(timers, log);
+    const recheck = (): void => {
+      cancel = timers.after(RECHECK_MS, recheck);
+      if (!isExpiring(this.brokerExpiresAtMs, Date.now())) return;
+      const socket = this.dial(credentials).unref();
+      socket.setTimeout(HANDSHAKE_MS_MAX, () => socket.destroy());
+      socket.once('secureConnect', () => socket.resume().end());
+    };
+    let cancel = timers.after(RECHECK_MS, recheck);
+    return () => {
+      stopReloading?.();
+      cancel();
+    };
   }
 
   private async load(): Promise<TlsCredentials | string> {
@@ -72,6 +96,13 @@ export class BrokerDialer {
   private dial(credentials: TlsCredentials): TLSSocket {
     const { host, port } = addressOptions(this.url);
     const socket = dialTls(credentials, { host, port });
+    socket.once('secureConnect', () => {
+      const [certificate] = peerChain(socket);
+      if (certificate === undefined) return;
+      const expiresAtMs = Date.parse(certificate.validTo);
+      this.brokerExpiresAtMs = expiresAtMs;
+      recordExpiry(BROKER_CERTIFICATE_KEY, { subject: subjectName(certificate), expiresAtMs });
+    });
     socket.on('error', (error: Error) => {
       error.message = substituteCaFileKey(error.message);
     });

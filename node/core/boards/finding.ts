@@ -85,7 +85,7 @@ export interface Finding extends Partial<RenderedRemedy> {
 }
 
 export interface Verdict {
-  readonly title: 'Healthy' | 'Degraded' | 'Unhealthy';
+  readonly title: 'Healthy' | 'Needs attention' | 'Degraded' | 'Unhealthy';
   /** Null if nothing needs attention. */
   readonly severity: Severity | null;
   readonly text: string;

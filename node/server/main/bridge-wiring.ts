@@ -16,7 +16,7 @@ import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 /** How long an exit waits for the MQTT broker. On a timeout, the Last Will reports the exit. */
 const BROKER_TIMEOUT_MS = 400;
 
-export interface WiredBridge extends Pick<MqttBridge, 'report'> {
+export interface WiredBridge extends Pick<MqttBridge, 'report' | 'setFindings'> {
   readonly hooks: Required<Pick<PeerHooks, 'onRole' | 'onChange' | 'onBoards' | 'onTreeReplaced'>>;
   start(): Promise<void>;
   stop(exitCode: number): Promise<void>;
@@ -67,6 +67,7 @@ export function wireBridge(
       onTreeReplaced: () => bridge.restart(runtime().replica.tree.lastZxid),
     },
     report: () => bridge.report(),
+    setFindings: (findings) => bridge.setFindings(findings),
     start: async () => {
       await addMqttRequests(bridge, runtime(), log);
       await addCatchUp(bridge, runtime(), log);

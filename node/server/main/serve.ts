@@ -28,6 +28,7 @@ import { markFullDisk, refuseFullDisk } from './free-space.ts';
 import { mayWriteHistory, openHistory, writeFinalHistory } from './history-wiring.ts';
 import { type PreviousRun, readPreviousRun } from './previous-run.ts';
 import { monitorRenames } from './renamed-boards.ts';
+import { startSelfCheck } from './self-check.ts';
 import { recordServedConfig } from './served-config.ts';
 import { createParts, type ServerContext, type ServerParts } from './server-parts.ts';
 import {
@@ -191,12 +192,13 @@ function logStarted({ config, log, version }: ServerContext, runtime: PeerRuntim
 /** Returns a function that stops the monitors, except the watchdog. */
 function startMonitors(
   { manager, log }: ServerContext,
-  { runtime, flash, sampler }: ServerParts,
+  { runtime, flash, sampler, selfCheck }: ServerParts,
 ): () => void {
   manager?.startWatchdog(systemClock, () => runtime.pendingFlushMs < STALLED_MS);
   const stops = [
     flash.start(),
     sampler.start(),
+    startSelfCheck(selfCheck),
     monitorRenames(runtime, log),
     recordServedConfig(runtime),
   ];

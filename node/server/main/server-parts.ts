@@ -43,6 +43,7 @@ import { HttpPorts, httpReservedFiles } from './http-ports.ts';
 import { LastBackup } from './last-backup.ts';
 import { LocalBackups } from './local-backups.ts';
 import { openPeerSecurity } from './peer-security.ts';
+import { examineServer, type SelfCheckOptions } from './self-check.ts';
 import { formatServerStatus } from './server-status.ts';
 import { dryRunInWorker, startSettingsOf } from './start-check.ts';
 import { StatsSampler } from './stats-sampler.ts';
@@ -186,7 +187,13 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
     shutdown.request(ExitCode.adminPort, error.message);
   });
   const ports = { agentSocket, clientTls, http, metrics };
-  return { runtime, bridge, board, flash, sampler, lastBackup, users, ...ports };
+  const selfCheck: SelfCheckOptions = {
+    find: () => examineServer(config, view, flash.wearPercent),
+    publish: (findings) => bridge?.setFindings(findings),
+    timers: systemClock,
+    log,
+  };
+  return { runtime, bridge, board, flash, sampler, lastBackup, users, selfCheck, ...ports };
 }
 
 async function newClientTls(

@@ -34,7 +34,13 @@ import { ChangeRing } from './change-ring.ts';
 import { ClientId } from './client-id.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
 import { DeletedPaths } from './deleted-paths.ts';
-import { encodePeerState, isTakeOver, type PeerRole, STOPPED } from './envelope.ts';
+import {
+  encodePeerState,
+  type FindingSummary,
+  isTakeOver,
+  type PeerRole,
+  STOPPED,
+} from './envelope.ts';
 import { BRIDGE_LIMITS, type BridgeLimits, ringLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
 import type { NewLockTopics } from './lock-topics.ts';
@@ -277,6 +283,10 @@ export class MqttBridge {
   /** `isMember` is false if a reconfiguration has left this server out. */
   updateBoards(view: EnsembleView, isMember = true): void {
     this.statusTopics.updateBoards(view, isMember);
+  }
+
+  setFindings(findings: readonly FindingSummary[]): void {
+    this.statusTopics.setFindings(findings);
   }
 
   status(): BridgeStatus {

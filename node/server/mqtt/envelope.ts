@@ -48,12 +48,20 @@ export interface PeerState {
   readonly reason?: string | undefined;
   /** Absent while offline, and in versions before 0.3.0. */
   readonly health?: string | undefined;
+  /** What needs an operator; absent if nothing does, while offline, and up to version 0.7.0. */
+  readonly findings?: readonly FindingSummary[] | undefined;
   /** Home Assistant discovery is enabled on this server. */
   readonly homeAssistant?: true | undefined;
   /** Asks the other servers to republish their states. Never retained. */
   readonly probe?: true | undefined;
   /** The server that published this in place of a missing last will. */
   readonly by?: number | undefined;
+}
+
+/** A finding without its text, which may name files and hosts. */
+export interface FindingSummary {
+  readonly code: string;
+  readonly severity: string;
 }
 
 /** The reason for an exit that is not a failure. */

@@ -8,7 +8,7 @@ import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { BoardTopics } from './board-topics.ts';
-import { decodePeerState, type PeerRole, type PeerState } from './envelope.ts';
+import { decodePeerState, type FindingSummary, type PeerRole, type PeerState } from './envelope.ts';
 import type { Discovery, DiscoveryOptions } from './home-assistant/discovery.ts';
 import type { BridgeLimits } from './limits.ts';
 import type { Outbox } from './outbox.ts';
@@ -44,6 +44,7 @@ export class StatusTopics {
   private readonly peers: PeerWatch;
   private role: PeerRole = 'looking';
   private health: Health | undefined;
+  private findings: readonly FindingSummary[] = [];
   /** The last message on this server's state topic differed from its state. */
   private isStateStale = false;
   private view: EnsembleView | undefined;
@@ -65,6 +66,12 @@ export class StatusTopics {
   setRole(role: PeerRole): void {
     if (role === this.role) return;
     this.role = role;
+    this.publishState();
+  }
+
+  setFindings(findings: readonly FindingSummary[]): void {
+    if (JSON.stringify(findings) === JSON.stringify(this.findings)) return;
+    this.findings = findings;
     this.publishState();
   }
 
@@ -127,8 +134,8 @@ export class StatusTopics {
       if (sid === ownSid) this.boards.onMessage(payload);
       else this.peers.onBoard(sid, payload);
     } else if (sid === ownSid) {
-      const { state = 'offline', health, probe } = decodePeerState(payload) ?? {};
-      if (!probe) this.isStateStale = state !== this.role || health !== this.health;
+      const { state = 'offline', probe } = decodePeerState(payload) ?? {};
+      if (!probe) this.isStateStale = !Buffer.from(JSON.stringify(this.state)).equals(payload);
       if (state === 'offline') this.publishState();
     } else {
       this.peers.onState(sid, payload, isRetained);
@@ -159,7 +166,8 @@ export class StatusTopics {
   private get state(): PeerState {
     const { sid, homeAssistantPrefix } = this.options;
     const homeAssistant = homeAssistantPrefix === undefined ? undefined : true;
-    return { state: this.role, sid, health: this.health, homeAssistant };
+    const findings = this.findings.length === 0 ? undefined : this.findings;
+    return { state: this.role, sid, health: this.health, findings, homeAssistant };
   }
 
   /** Sends the probe on this server's state topic, which the broker's ACL must allow anyway. */

@@ -9,7 +9,11 @@ import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { Remedy } from '../../../core/boards/remedy.ts';
 import { formatRestartRisk } from '../../../core/boards/self-care-format.ts';
 import { describeRetained } from '../../../core/bridge-report.ts';
-import { formatExpiry, isExpiring } from '../../../core/certificate-expiry.ts';
+import {
+  BROKER_CERTIFICATE_KEY,
+  formatExpiry,
+  isExpiring,
+} from '../../../core/certificate-expiry.ts';
 import { groupByValue, type Reports, siteOf } from './reports.ts';
 
 const TREE_WARNING_SHARE = 0.8;
@@ -63,9 +67,11 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
   const nowMs = Math.max(view?.timeMs ?? 0, reports.nowMs);
   for (const { key, subject, expiresAtMs } of board.certificates ?? []) {
     if (!isExpiring(expiresAtMs, nowMs)) continue;
-    const certificate = `the certificate ${subject} in ${key} of server ${sid}`;
-    const text = `${certificate} ${formatExpiry(expiresAtMs - nowMs)}`;
-    const remedy = 'renew it: see docs/operate/tls.md, "Renewal"';
+    const [place, remedy] =
+      key === BROKER_CERTIFICATE_KEY
+        ? ['of the MQTT broker', 'renew it there, and reload the broker']
+        : [`in ${key} of server ${sid}`, 'renew it: see docs/operate/tls.md, "Renewal"'];
+    const text = `the certificate ${subject} ${place} ${formatExpiry(expiresAtMs - nowMs)}`;
     yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
   }
 }

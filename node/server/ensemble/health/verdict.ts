@@ -40,12 +40,13 @@ export function judge(assessment: Assessment, showsPrivate = true): Verdict {
   const caveats = new Set(findings.flatMap(caveatOf));
   if (isStandalone(assessment.reports.views[0])) summary += ' Standalone server.';
   const text = [summary, ...caveats].join(' ');
+  if (findings.some(({ severity }) => severity === 'error'))
+    return { title: 'Needs attention', severity: 'warning', text, findings };
   return { title: 'Healthy', severity: caveats.size > 0 ? 'warning' : null, text, findings };
 }
 
 function caveatOf({ severity, code }: Finding): string | never[] {
-  if (severity === 'note') return [];
-  return CAVEATS[code] ?? (severity === 'error' ? 'A problem needs attention.' : []);
+  return (severity !== 'note' && CAVEATS[code]) || [];
 }
 
 function explainNoLeader({ status, reports }: Assessment): string {

@@ -38,6 +38,12 @@ const ROLE = {
   options: BOARD_ROLES,
 };
 const HEALTH = { name: 'Health', icon: 'mdi:heart-pulse', device_class: 'enum', options: HEALTHS };
+const FINDINGS = {
+  name: 'Findings',
+  icon: 'mdi:stethoscope',
+  device_class: 'enum',
+  options: ['ok', 'warning', 'error'],
+};
 
 /** The payloads by topic: one device for each member, and one for the ensemble. */
 export function deviceMessages(options: DeviceOptions): Map<string, string> {
@@ -92,12 +98,18 @@ function selfReportedEntities(base: string, { sid }: Member): Record<string, Com
   const exit = `'stopped' if m.get('reason') == '${STOPPED}' else 'failed' if m.get('reason')`;
   const healths = "{'sound': 'healthy', 'degraded': 'degraded', 'failed': 'failed'}";
   const health = `(${exit} else 'offline') if m.get('state') == 'offline'`;
+  const worst = "m['findings'][0]['severity'] if m.get('findings') else 'ok'";
   return {
     role: { ...ROLE, ...read(topic, oneOf(BOARD_ROLES, "m.get('state')")) },
     health: {
       ...HEALTH,
       ...read(topic, `${health} else ${healths}.get(m.get('health'))`),
       ...attributes(topic, 'reason'),
+    },
+    findings: {
+      ...FINDINGS,
+      ...read(topic, `none if m.get('state', 'offline') == 'offline' else ${worst}`),
+      ...attributes(topic, 'findings'),
     },
   };
 }

@@ -7,6 +7,7 @@ import { boardCommand, playbookCommand } from '../../../common/config/remedies.t
 import { formatAge } from '../../../core/boards/board-format.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
+import { BACKUP_AGE_MS_MAX } from '../../../server/ensemble/health/own-problems.ts';
 import { type BackupTimes, readLastBackup } from '../../../server/main/last-backup.ts';
 import { detectVolatileStorage } from '../../../storage/log/file-system.ts';
 import {
@@ -23,8 +24,6 @@ import { BACKUP_TIMER, BACKUP_UNIT, querySystemd } from '../../management/board/
 import type { Survey } from '../../management/members/survey.ts';
 import { listBackups } from '../backup/backup-names.ts';
 
-/** The same limit as in the alert PicketBackupOld. */
-const AGE_MS_MAX = 2 * 86_400_000;
 const RETRY = `sudo systemctl start ${BACKUP_UNIT}`;
 const REMEDY =
   'read journalctl -u picket-backup on that board, and take a backup. If it is to take no more ' +
@@ -113,6 +112,6 @@ function hasUnitFailed(): boolean {
 
 function formatIfOld(seconds: number): string | undefined {
   const ageMs = Date.now() - 1000 * seconds;
-  if (Math.abs(ageMs) <= AGE_MS_MAX) return undefined;
+  if (Math.abs(ageMs) <= BACKUP_AGE_MS_MAX) return undefined;
   return ageMs > 0 ? `${formatAge(ageMs)} old` : `dated ${formatAge(-ageMs)} in the future`;
 }

@@ -7,6 +7,7 @@ import { boardCommand } from '../../../common/config/remedies.ts';
 import { listOrEmpty, statOf } from '../../../common/formats/optional-files.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { formatVoters, parseVoterList } from '../../../core/zab/voter-list.ts';
+import { lowSpaceProblem } from '../../../server/ensemble/health/own-problems.ts';
 import { listDamagedFiles, readRepairCount } from '../../../storage/log/damaged-files.ts';
 import { accessErrorCode } from '../../../storage/log/denied-access.ts';
 import { findExistingAncestor } from '../../../storage/log/file-system.ts';
@@ -23,8 +24,6 @@ import type { LocalServer } from '../../management/board/local-server.ts';
 import { REPAIR_NOTE } from '../../management/checks/data-findings.ts';
 import { verifyData } from '../log/verify.ts';
 
-/** The free space that even a small tree needs: see docs/reference/storage.md. */
-const FREE_BYTES_MIN = 100e6;
 const FREE_INODES_MIN = 4;
 const FULL_REMEDY =
   'delete other files there, but never the journal or snapshots, and start the server: see ' +
@@ -52,6 +51,11 @@ export function* diskFindings({ config, user }: LocalServer): Findings {
     const freeBytes = blocks === 0 ? Infinity : (user?.uid === 0 ? bfree : bavail) * bsize;
     const disk = `the disk of ${configuredDirectory}`;
     const free = `${formatBytes(freeBytes)} free`;
+    const lowSpace = lowSpaceProblem({
+      directory: configuredDirectory,
+      freeBytes,
+      neededBytes: snapshotBytes + segmentBytes,
+    });
     if (reported.has(device)) continue;
     if (accessErrorCode(directory, fs.constants.W_OK) === 'EROFS') {
       yield finding('error', 'disk-read-only', `${disk} is read-only`, READ_ONLY_REMEDY);
@@ -60,10 +64,8 @@ export function* diskFindings({ config, user }: LocalServer): Findings {
       yield finding('error', 'disk-full', text, FULL_REMEDY);
     } else if (files > 0 && ffree < FREE_INODES_MIN) {
       yield finding('error', 'disk-full', `${disk} is full: it has no free inodes`, FULL_REMEDY);
-    } else if (freeBytes < Math.max(FREE_BYTES_MIN, 2 * (snapshotBytes + segmentBytes))) {
-      const remedy = 'free up space, because the server stops when the disk is full';
-      yield finding('warning', 'disk-full', `${disk} is nearly full: ${free}`, remedy);
-    } else continue;
+    } else if (lowSpace !== undefined) yield lowSpace;
+    else continue;
     reported.add(device);
   }
 }

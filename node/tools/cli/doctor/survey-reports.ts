@@ -2,6 +2,7 @@
 import { sendFourLetterWord } from '../../../client/session/four-letter-word.ts';
 import { sharedSettings } from '../../../common/config/config-text.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
+import { BROKER_CERTIFICATE_KEY } from '../../../core/certificate-expiry.ts';
 import type { Reports } from '../../../server/ensemble/health/reports.ts';
 import {
   findOutsiders,
@@ -45,10 +46,14 @@ export async function collectReports(
   const sids = new Set([...survey.views.keys(), ...members.map(({ sid }) => sid)]);
   // `picket check` covers this board's files, unless the server sees other mounts.
   const isVolatile = findVolatileData(config).length > 0;
-  const checked = { certificates: [], ...(isVolatile && { volatileStorage: '' }) };
+  const withoutChecked = (board: Reports['boards'][number]): typeof board => ({
+    ...board,
+    certificates: board.certificates?.filter(({ key }) => key === BROKER_CERTIFICATE_KEY) ?? [],
+    ...(isVolatile && { volatileStorage: '' }),
+  });
   const boards = [...sids]
     .flatMap((sid) => boardOf(survey, sid) ?? [])
-    .map((board) => (board.sid === local.sid ? { ...board, ...checked } : board));
+    .map((board) => (board.sid === local.sid ? withoutChecked(board) : board));
   const mayRun = (sid: number): boolean => {
     const { ports, contact, isLookupUnfinished } = members.find((it) => it.sid === sid) ?? {};
     const isReachable =

@@ -226,8 +226,13 @@ describe('Home Assistant', () => {
       [entity(1, 'health')]: 'degraded',
       [entity(1, 'reason')]: /82/,
     });
+    await home.awaitStates({ [entity(1, 'findings')]: 'error', [entity(2, 'findings')]: 'ok' });
+    await home.until('the alert', ({ notifications }) =>
+      notifications.some((it) => /server 1 .* needs attention: peer-board/.test(it)),
+    );
     boards[0]?.setTemperature(50);
     await awaitHealthy();
+    await home.awaitStates(each(SIDS, 'findings', 'ok'));
   });
 
   step("runs the manual's switch", async () => {
@@ -294,7 +299,8 @@ describe('Home Assistant', () => {
     await home.until(`the alerts ${alerts}`, ({ notifications }) =>
       alerts.every((alert) => notifications.some((it) => new RegExp(alert, 's').test(it))),
     );
-    assert.equal(home.current.notifications.length, alerts.length);
+    const failures = home.current.notifications.filter((it) => !it.includes('needs attention'));
+    assert.equal(failures.length, alerts.length);
   });
 
   step('cuts a long reason, and accepts cleared topics and unknown values', async () => {

@@ -61,7 +61,8 @@ for (const [code, isPrivate, first, third] of [
   test(`${code} qualifies the verdict, but not the state: ${JSON.stringify(third)}`, () => {
     const assessment = assessOf(first, { 3: third });
     const { title, severity, findings } = judge(assessment);
-    assert.deepEqual([assessment.status.state, title, severity], ['well', 'Healthy', 'warning']);
+    const headline = findings[0]?.severity === 'error' ? 'Needs attention' : 'Healthy';
+    assert.deepEqual([assessment.status.state, title, severity], ['well', headline, 'warning']);
     assert.deepEqual(
       findings.map((it) => [it.code, typeof it.remedy]),
       [[code, 'string']],
