@@ -228,11 +228,12 @@ describe('Home Assistant', () => {
     });
     await home.awaitStates({ [entity(1, 'findings')]: 'error', [entity(2, 'findings')]: 'ok' });
     await home.until('the alert', ({ notifications }) =>
-      notifications.some((it) => /server 1 .* needs attention: peer-board/.test(it)),
+      notifications.some((it) => /server 1 .* Findings: peer-board/.test(it)),
     );
     boards[0]?.setTemperature(50);
     await awaitHealthy();
-    await home.awaitStates(each(SIDS, 'findings', 'ok'));
+    // The third board has lost its sensor.
+    await home.awaitStates({ [entity(1, 'findings')]: 'ok', [entity(3, 'findings')]: 'warning' });
   });
 
   step("runs the manual's switch", async () => {
@@ -299,7 +300,7 @@ describe('Home Assistant', () => {
     await home.until(`the alerts ${alerts}`, ({ notifications }) =>
       alerts.every((alert) => notifications.some((it) => new RegExp(alert, 's').test(it))),
     );
-    const failures = home.current.notifications.filter((it) => !it.includes('needs attention'));
+    const failures = home.current.notifications.filter((it) => !it.includes('Findings'));
     assert.equal(failures.length, alerts.length);
   });
 
