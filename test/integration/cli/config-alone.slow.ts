@@ -49,6 +49,40 @@ test('doctor and config list name the same pending keys, and the remedy works', 
   assert.equal(await diagnose(), undefined);
 });
 
+test('changed files are found by their contents, whatever the clock showed', async (t) => {
+  const { board } = await startBoard(t);
+  const run = (args: string[]) => board.launch(args, board.options).awaitExit(60_000);
+  const listChanged = async (): Promise<string[]> => {
+    const { findings } = JSON.parse((await run(['doctor', '--json', board.file])).output);
+    return findings.flatMap(({ text }: Finding) => /(\w+) has changed/.exec(text)?.[1] ?? []);
+  };
+  const write = (name: string, text: string, seconds: number): void => {
+    fs.writeFileSync(board.path(name), text, { mode: 0o600 });
+    fs.utimesSync(board.path(name), seconds, seconds);
+  };
+  const jaas = (peer: string, client: string): string =>
+    `QuorumServer { DigestLoginModule required user_a="${peer}"; };
+    Server { DigestLoginModule required user_b="${client}"; };`;
+  // The server reports no fingerprint of a key that can be guessed.
+  write('key', 'the key of the boards in the attic', 1e9);
+  write('jaas', jaas('one', 'one'), 1e9);
+  const command = 'config set --force 4lw.commands.whitelist=srvr,brds,ruok';
+  board.set(`picket.cluster.keyFile=${board.path('key')}`, 'quorum.auth.enableSasl=true');
+  board.set(`picket.sasl.jaasFile=${board.path('jaas')}`, 'standaloneEnabled=false');
+  board.set(`server.1=${board.address}`);
+  write('data/myid', '1', 1e9);
+  await board.succeeds('restart --force');
+  await board.succeeds(command);
+
+  fs.utimesSync(board.path('data/picket-peer.sock'), 0, 0);
+  write('jaas', jaas('one', 'two'), 1e9);
+  assert.deepEqual(await listChanged(), []);
+  await board.succeeds(command, /No restart is needed/);
+  write('key', 'the key of the boards in the cellar', 0);
+  write('jaas', jaas('two', 'two'), 0);
+  assert.deepEqual(await listChanged(), ['key', 'jaas']);
+});
+
 async function startBoard(t: TestContext, ...lines: string[]) {
   const board = await SetupBoard.create(...lines);
   const system = new FakeSystemd(board.file);

@@ -9,10 +9,9 @@ import { readConfig } from '../../../common/config/load-config.ts';
 import { keyOf } from '../../../common/config/settings.ts';
 import { decodeText } from '../../../common/config/text-file.ts';
 import { picket } from '../../../common/formats/command-text.ts';
-import { statOf } from '../../../common/formats/optional-files.ts';
 import { isServingRole } from '../../../core/boards/board-report.ts';
 import { printable } from '../../../core/printable.ts';
-import { SERVER_SOCKET } from '../../../storage/log/layout.ts';
+import { queryChangedFiles } from '../../management/board/changed-files.ts';
 import { setLines, writeEdit } from '../../management/board/config-editor.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
 import { comparerOf } from '../../management/board/running-settings.ts';
@@ -111,7 +110,7 @@ export async function changeSettings(
       undo: () => undo(board),
     });
   } catch (error) {
-    if (isRepeat && readUndo(board) !== undefined && isOlderThanFile(board)) {
+    if (isRepeat && readUndo(board) !== undefined && (await runsOtherFile(board))) {
       undo(board);
       warn('the change of an interrupted picket config was undone');
     }
@@ -159,9 +158,10 @@ async function needsRestart(board: LocalBoard, text: string, values: Values): Pr
   const view = await queryOwnServer(board);
   const [before, after] = [board.read(), readConfig(text, { file: board.file })];
   const keys = Object.keys(values);
+  const isOutdated = await runsOtherFile(board);
   if (readUndo(board) !== undefined) {
     const role = view?.boards.find(({ sid }) => sid === view.askedSid)?.role;
-    if (!isServingRole(role) || isOlderThanFile(board)) return true;
+    if (!isServingRole(role) || isOutdated) return true;
   }
   const compare = comparerOf(after.config, view);
   return keys.some((key) => {
@@ -169,14 +169,14 @@ async function needsRestart(board: LocalBoard, text: string, values: Values): Pr
     // With reconfiguration, the server and the host agent reload domains and relays.
     if (hasTrait(key, 'reloaded') && isReconfigurable(before.config)) return false;
     if (compare(key) !== 'unknown') return compare(key) === 'differs';
-    return before.settings.text(key) !== after.settings.text(key) || isOlderThanFile(board);
+    return before.settings.text(key) !== after.settings.text(key) || isOutdated;
   });
 }
 
-/** Whether the running server started before the last edit. */
-function isOlderThanFile(board: LocalBoard): boolean {
-  const startedAtMs = statOf(path.join(board.server.config.dataDir, SERVER_SOCKET))?.mtimeMs ?? 0;
-  return isRunning(board) && startedAtMs < fs.statSync(board.file).mtimeMs;
+/** Whether the server runs, and has not confirmed that it started with the present zoo.cfg. */
+async function runsOtherFile(board: LocalBoard): Promise<boolean> {
+  if (!isRunning(board)) return false;
+  return (await queryChangedFiles(board.server.config.dataDir))?.includes('config') ?? true;
 }
 
 /** The server runs without its broker, so a wrong address or login does not fail the restart. */

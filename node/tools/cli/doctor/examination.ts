@@ -34,6 +34,7 @@ import { examineAddresses } from './address-findings.ts';
 import { clockFindings, serverLineFindings } from './agreement-findings.ts';
 import { backupFindings } from './backup-findings.ts';
 import { type BoardExamination, boardFindings, examineBoard } from './board-findings.ts';
+import { secretFindings } from './change-findings.ts';
 import { configFindings, toFinding } from './config-findings.ts';
 import { dataFindings, diskFindings } from './disk-findings.ts';
 import { firewallFindings } from './firewall-findings.ts';
@@ -137,13 +138,16 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   const haveOtherVoters = problems.some(
     ({ code, severity }) => code === 'members-differ' && severity === 'error',
   );
+  const ofProcess = [...processFindings(local, survey)];
+  const isOtherServer = ofProcess.some(({ code }) => code === 'data-in-use');
   findings.push(
     ...notes,
     ...addressFindings,
     ...nameFindings(local, unexplained),
     ...idFindings(local, unexplained),
     ...portFindings(checked, local, survey),
-    ...processFindings(local, survey),
+    ...ofProcess,
+    ...(local.isRunning && !isOtherServer ? await secretFindings(local, survey) : []),
     ...(haveOtherVoters ? [] : await serverLineFindings(reports, survey)),
     ...firewallFindings(local, survey, firewallRules),
     ...reachabilityFindings(local, unexplained, wholeSurvey.members.length),

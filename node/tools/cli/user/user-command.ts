@@ -4,7 +4,6 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { JAAS_FILE_KEY } from '../../../common/config/keys/sasl-keys.ts';
-import { statOf } from '../../../common/formats/optional-files.ts';
 import { escapePropertyValue } from '../../../common/formats/property-value.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -111,32 +110,26 @@ async function change(board: LocalBoard, edit: () => void): Promise<void> {
         ExitCode.conflict,
       );
     const file = jaasFileOf(board);
-    const before = statOf(file);
     edit();
     if (board.config.sasl.jaasFile === undefined) {
       const line = `${JAAS_FILE_KEY}=${escapePropertyValue(file)}`;
       writeEdit(editConfig('user', board.file, () => false, [line]));
     }
-    const isApplied = await apply(board);
-    // The logins between servers are unchanged, so picket doctor must not ask for a restart.
-    if (isApplied && before !== undefined && board.config.quorumSecurity.sasl !== 'off')
-      fs.utimesSync(file, before.atime, before.mtime);
+    await apply(board);
   } finally {
     fs.closeSync(lock);
   }
 }
 
-async function apply(board: LocalBoard): Promise<boolean> {
-  if (!isRunning(board)) {
-    print('The server is not running; the change applies when it starts.');
-    return false;
-  }
+async function apply(board: LocalBoard): Promise<void> {
+  if (!isRunning(board))
+    return print('The server is not running; the change applies when it starts.');
   const result = await applyUsers(board.config.dataDir);
-  if (result === 'applied') return true;
+  if (result === 'applied') return;
   const restart = commandFor(board, 'restart');
   if (result === 'outdated') {
     print(`The running server is an older version, so the change applies only after ${restart}.`);
-    return false;
+    return;
   }
   const problem = 'the change is saved, but the server';
   throw result === 'unreachable'

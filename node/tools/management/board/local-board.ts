@@ -17,7 +17,7 @@ import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../../common/config/remedies.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
 import { readTextIfExists } from '../../../common/config/text-file.ts';
-import { realPath, statOf } from '../../../common/formats/optional-files.ts';
+import { realPath } from '../../../common/formats/optional-files.ts';
 import { escapePropertyValue } from '../../../common/formats/property-value.ts';
 import { isAnyAddress, isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
 import { formatServerLine, type ServerSpec } from '../../../core/zab/membership/server-line.ts';
@@ -276,12 +276,8 @@ export class LocalBoard {
   }
 
   private write(file: string, text: string, permissions: Permissions): void {
-    const existing = statOf(file);
-    const isSame = readTextIfExists(file)?.trim() === text.trim();
     fs.mkdirSync(path.dirname(file), { recursive: true });
     replaceFileSync(this.disk, file, text, { permissions });
-    // Only the permissions may be new, so picket doctor must not ask for a restart.
-    if (existing !== undefined && isSame) fs.utimesSync(file, existing.atime, existing.mtime);
   }
 }
 
