@@ -4,7 +4,7 @@ import net from 'node:net';
 import os from 'node:os';
 import { findInHostsFile } from '../../../common/names/hosts-file.ts';
 import { isMdnsName } from '../../../common/names/mdns.ts';
-import { listReachableAddresses } from '../../../common/names/own-addresses.ts';
+import { isTunnel, listReachableAddresses } from '../../../common/names/own-addresses.ts';
 import { lookUp } from '../../../common/names/resolver.ts';
 import { within } from '../../../common/names/waiting.ts';
 import { errorCode } from '../../../core/system-error.ts';
@@ -16,13 +16,15 @@ import {
 } from '../../../core/zab/membership/server-line.ts';
 import { probePort } from '../../../server/ensemble/probe-port.ts';
 import { findOwnRename } from '../../../server/main/renamed-boards.ts';
-import { systemResolver } from '../../../server/net/names.ts';
+import { isLoopback, systemResolver } from '../../../server/net/names.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
 import { warn } from '../command/report.ts';
 
 /** A board that is off must not delay an invitation. */
 const PEER_LOOKUP_MS = 1000;
+
+const NO_IPV4 = '.local names need IPv4, and this board has only IPv6';
 
 export const RENAME_REMEDY =
   'rename this board with sudo hostnamectl set-hostname NAME and in /etc/hosts, and reboot ' +
@@ -39,6 +41,7 @@ export async function chooseAddress(option: string | undefined): Promise<ServerS
     throw new CommandError(`--address: ${given} is invalid; give ${form}`);
   }
   const { host } = server;
+  await refuseMdnsWithoutIpv4(host);
   const foreign = await findForeignAddress(host).catch(async (error: unknown) => {
     throw await explainUnresolved(server, error);
   });
@@ -52,6 +55,26 @@ export async function chooseAddress(option: string | undefined): Promise<ServerS
   if (net.isIP(host) !== 0 && !isLoopbackHost(host))
     warn(`the other boards lose this one if ${host} changes; reserve it in your DHCP server`);
   return server;
+}
+
+/** This board may still resolve its own name, to loopback or to a network of containers. */
+async function refuseMdnsWithoutIpv4(host: string): Promise<void> {
+  const own = listAddressesIfOnlyIpv6();
+  if (!isMdnsName(host) || own.length === 0) return;
+  // DNS or /etc/hosts may have the name.
+  const found = await systemResolver.lookUp(host).catch(() => []);
+  if (found.some((it) => net.isIPv6(it) && !isLoopback(it) && !/^fe80:/i.test(it))) return;
+  throw new CommandError(
+    `the other boards cannot resolve ${host}, because ${NO_IPV4}`,
+    ExitCode.unreachable,
+    `Use --address with a DNS name or a permanent address; this board has ${own.join(', ')}`,
+  );
+}
+
+/** Empty if the board has IPv4. Multicast DNS does not cross a tunnel, so that does not count. */
+function listAddressesIfOnlyIpv6(): string[] {
+  const addresses = listReachableAddresses().flatMap((it) => (isTunnel(it) ? [] : it.address));
+  return addresses.every((it) => net.isIPv6(it)) ? addresses : [];
 }
 
 async function explainUnresolved(server: ServerSpec, error: unknown): Promise<unknown> {
@@ -75,6 +98,12 @@ export async function findForeignAddress(host: string): Promise<string | null> {
 
 export function resolve(host: string): Promise<readonly string[]> {
   return systemResolver.lookUp(host).catch(() => {
+    if (isMdnsName(host) && listAddressesIfOnlyIpv6().length > 0)
+      throw new CommandError(
+        `${host} does not resolve on ${os.hostname()}, because ${NO_IPV4}`,
+        ExitCode.unreachable,
+        'Turn on IPv4, or set up all boards with --address and a DNS name or an IPv6 address',
+      );
     const remedy = host.endsWith('.local')
       ? 'install avahi-daemon and libnss-mdns on all boards, and put them on one network'
       : 'add it to DNS or /etc/hosts';
