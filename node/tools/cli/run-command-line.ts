@@ -5,6 +5,7 @@ import { setInvocation } from '../../common/formats/command-text.ts';
 import { ExitCode } from '../../server/runtime/exit-codes.ts';
 import { picketInvocation } from '../management/command/invocation.ts';
 import { createProgram } from './command-line.ts';
+import { checkEncoding } from './invalid-text.ts';
 import { normalizeArguments } from './pasted-options.ts';
 
 export async function runCommandLine(words: readonly string[]): Promise<void> {
@@ -14,6 +15,7 @@ export async function runCommandLine(words: readonly string[]): Promise<void> {
     const program = createProgram(invocation, (exitCode) => {
       process.exitCode = exitCode;
     });
+    program.hook('preAction', (_program, command) => checkEncoding(command, words));
     await program.parseAsync(normalizeArguments(program, words), { from: 'user' });
   } catch (error) {
     // Commander has already printed the error. `--help` and `--version` also throw, with code 0.

@@ -52,6 +52,19 @@ describe('znode commands for scripts', { concurrency: 3, timeout: 600_000 }, () 
     await prints('picket set /dash/c -- -; picket ls --data /dash', 'a\t--json\nb\t\nc\t-\n');
   });
 
+  it('no command stores or passes on other bytes than it was given', async () => {
+    const latin1 = `"$(printf 'M\\344rz')"`;
+    await fails(`picket cli create /latin ${latin1}`, 2, /argument 4 is not valid UTF-8/);
+    await fails(`picket watch /latin -- echo ${latin1}`, 2, /not valid UTF-8.*script/);
+    await fails(`picket lock /latin -- echo ${latin1}`, 125, /argument 5 is not valid UTF-8/);
+    await fails(`picket elect --id ${latin1} /latin -- true`, 125, /not valid UTF-8/);
+    assert.equal(await fixture.client.get('/latin'), null);
+    await prints(`echo printf ${latin1} >latin.sh; picket lock /latin -- sh latin.sh`, 'M\xe4rz');
+    await prints('export A=\ufffd; picket lock /latin -- printf \ufffd', '\xef\xbf\xbd');
+    const script = `export MONTH=${latin1}; picket ls /zookeeper/quota; picket lock /latin -- true`;
+    assert.doesNotMatch(await fails(script, 0, /^warning: .* not valid UTF-8: MONTH;/), /rz/);
+  });
+
   it('set refuses what it would store wrongly', async () => {
     await fails('echo x | picket set /refused -', 2, /omit the value/);
     await fails(`picket set /refused "$(printf 'K\\374che')"`, 2, /not valid UTF-8/);

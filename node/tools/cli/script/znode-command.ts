@@ -53,7 +53,7 @@ export function runSet(
   options: SetOptions,
 ): Promise<number> {
   return runClientCommand('set', async () => {
-    // Node.js replaces invalid UTF-8 in arguments with U+FFFD, so the original bytes are lost.
+    // A launcher such as npx has already replaced invalid UTF-8 with U+FFFD.
     if (value?.includes('\ufffd')) {
       throw new CommandError('the value is not valid UTF-8; pass it on standard input');
     }
