@@ -1,5 +1,6 @@
 """A board as the inventory wants it, beside what was found on it."""
 import ipaddress
+import json
 import re
 from dataclasses import dataclass
 from typing import Any, Mapping, Optional
@@ -165,6 +166,13 @@ def _http_settings(name: str, page: str, isos_port: str) -> dict:
 
 def _settings(name: str, given: Any) -> dict:
     what = f'picket_settings of {name}'
+    # An INI inventory reads values as Python, and leaves JSON with true, false or null as text.
+    if isinstance(given, str):
+        try:
+            given = json.loads(given)
+        except ValueError:
+            raise Refusal(f'{what} is text, but not JSON: put keys and text in double quotes, '
+                          'like {"tickTime": 2000, "picket.page": "read"}.') from None
     if not isinstance(given, Mapping):
         raise Refusal(f'{what} must map zoo.cfg keys to values, like {{"tickTime": 2000}}.')
     settings = {}

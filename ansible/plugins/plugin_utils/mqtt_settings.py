@@ -74,6 +74,7 @@ KEYS: Mapping[str, tuple[str, Callable[[str], str]]] = {
     'picket_mqtt_include': ('picket.mqtt.include', _subtrees),
     'picket_mqtt_exclude': ('picket.mqtt.exclude', _subtrees),
     'picket_mqtt_values': ('picket.mqtt.values', _flag),
+    'picket_mqtt_locks': ('picket.mqtt.locks', _flag),
     'picket_mqtt_replay_bytes': ('picket.mqtt.replayBytesMax', _number(65536, 256 * 1024 * 1024)),
     'picket_mqtt_catch_up': (CATCH_UP, _flag),
     'picket_mqtt_writable': (WRITABLE, _writable),
@@ -83,9 +84,10 @@ KEYS: Mapping[str, tuple[str, Callable[[str], str]]] = {
     'picket_mqtt_home_assistant_prefix': (DISCOVERY_PREFIX, _prefix),
 }
 _PER_BOARD = ('picket_mqtt_replay_bytes',)
-FIRST_VERSION_WITH_FEATURES = '0.3.0'
-_FEATURES = ('picket_mqtt_include', 'picket_mqtt_exclude', 'picket_mqtt_values',
-             'picket_mqtt_writable', 'picket_mqtt_home_assistant')
+# By the first version that has them.
+FEATURES = {'0.3.0': ('picket_mqtt_include', 'picket_mqtt_exclude', 'picket_mqtt_values',
+                      'picket_mqtt_writable', 'picket_mqtt_home_assistant'),
+            '0.7.0': ('picket_mqtt_locks',)}
 
 
 def settings_of(name: str, text: Variables, given: Mapping[str, str]) -> dict[str, str]:
@@ -114,12 +116,12 @@ def refuse_differences(boards: Mapping[str, Variables]) -> None:
             raise Refusal(f'{variable} differs between {first} and {second}: set it once, for all.')
 
 
-def refuse_old_version(name: str, settings: Mapping[str, str], version: str) -> None:
+def refuse_old_version(name: str, settings: Mapping[str, str], version: str, first: str) -> None:
     """An older server would publish excluded znodes, and leave values and devices outdated."""
-    used = [it for it in _FEATURES if settings.get(KEYS[it][0], '') not in ('', 'false')]
+    used = [it for it in FEATURES[first] if settings.get(KEYS[it][0], '') not in ('', 'false')]
     if used:
         raise Refusal(f'Picket {version} on {name} ignores {listed(used)}: upgrade to '
-                      f'{FIRST_VERSION_WITH_FEATURES} or later. To stay on {version} or roll back '
+                      f'{first} or later. To stay on {version} or roll back '
                       'to it, first remove each setting and run picket.cluster.site.')
 
 

@@ -184,9 +184,9 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
         package = package_for(board, wish.packages, wish.version, wish.goal == 'upgrade', in_use)
         protection_guards.admits_version(cluster, board, package)
         version = protection_guards.version_after(board, package)
-        first = f'{mqtt_settings.FIRST_VERSION_WITH_FEATURES}~'
-        if version and order_of(version) < order_of(first):
-            mqtt_settings.refuse_old_version(board.name, board.settings, version)
+        for first in mqtt_settings.FEATURES:
+            if version and order_of(version) < order_of(f'{first}~'):
+                mqtt_settings.refuse_old_version(board.name, board.settings, version, first)
     # A newcomer lists the members and itself, so that newcomers can never form a quorum alone.
     listed_here = {board.sid: cluster.wanted.get(board.sid, True), **members}
     settings = board_plan.settings_for(cluster, board, listed_here, wish.mqtt, wish.domain)

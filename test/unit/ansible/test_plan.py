@@ -302,6 +302,20 @@ class Plans(unittest.TestCase):
             'homeAssistant': 'true', 'homeAssistantPrefix': 'ha'})
         self.assertNotIn('sesame', str(self.plan('site')))
 
+    def test_settings_may_be_json_text_as_in_an_ini_inventory(self):
+        self.set_for_all(picket_settings='{"picket.mqtt.locks": true}')
+        self.assertEqual(self.mqtt_keys(), {'locks': 'true'})
+        for text, message in (('{tickTime: 900}', 'not JSON: .*double quotes'), ('[]', 'must map')):
+            self.set_for_all(picket_settings=text)
+            self.refuses(message, 'site')
+
+    def test_lock_topics_have_a_variable(self):
+        self.set_for_all(picket_mqtt_locks='true')
+        self.assertEqual(self.mqtt_keys(), {'locks': 'true'})
+        (self.dir / 'picket_0.6.0_arm64.deb').touch()
+        self.refuses('0.6.0 on b. ignores picket_mqtt_locks: upgrade to 0.7.0', 'upgrade',
+                     version='0.6.0')
+
     def test_an_earlier_inventory_gets_no_new_mqtt_key(self):
         self.set_for_all(**{f'picket_mqtt_{name}': 'x' for name in (
             'port', 'username', 'password', 'users', 'plugs', 'anonymous', 'persistence')})

@@ -28,7 +28,8 @@ def checked_users(username: str, password: Any, readers: Any, plugs: Any = None,
               'picket_mqtt_writers': {} if writers is None else writers}
     for field, group in groups.items():
         if not isinstance(group, dict):
-            raise Failure(f'{field} is not a dictionary: write it as {{NAME: PASSWORD}}')
+            raise Failure(f'{field} is not a dictionary: write it as {{"NAME": "PASSWORD"}}, '
+                          'without quotes around the braces')
         for name, secret in group.items():
             if name in users:
                 owner = owners[name]

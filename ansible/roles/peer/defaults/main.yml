@@ -22,6 +22,7 @@ picket_mqtt_url: ""
 # picket_mqtt_include: [/home]
 # picket_mqtt_exclude: [/home/private]
 # picket_mqtt_values: true
+# picket_mqtt_locks: true
 # picket_mqtt_catch_up: true
 # picket_mqtt_writable: [/home]
 # picket_mqtt_writes_per_minute: 600
