@@ -3,7 +3,7 @@
 import { picket } from '../../common/formats/command-text.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
-import { detectFileSystem } from './file-system.ts';
+import { detectFileSystem, lacksInodes } from './file-system.ts';
 
 /** A problem with the data directories that needs operator action. */
 export class StorageError extends Error {
@@ -228,13 +228,23 @@ function remedyFor(code: string): string | undefined {
 }
 
 export class DiskFullError extends StorageError {
-  constructor(file: string) {
+  /** `place` is a path on the full file system. */
+  constructor(file: string, place = file) {
+    const [lack, remedy] = lacksInodes(place)
+      ? ['no free inodes', 'Delete many small files on that file system (see df -i)']
+      : ['not enough free space', 'Free up space on that file system'];
     super(
       'DiskFullError',
-      `not enough free space to write ${file}`,
-      'Free up space on that file system, but never delete the journal or the snapshots by hand',
+      `${lack} to write ${file}`,
+      `${remedy}, but never delete the journal or the snapshots by hand`,
     );
   }
+}
+
+/** Replaces the system's "no space left on device" where that would mislead. */
+export function describeInodeShortage(error: unknown): string | undefined {
+  const file = errorCode(error) === 'ENOSPC' ? pathOf(error) : undefined;
+  return file !== undefined && lacksInodes(file) ? 'no free inodes, as df -i shows' : undefined;
 }
 
 /** Writes and flushes succeed, but the disk still returns its old contents. */
@@ -255,7 +265,7 @@ const UNSUPPORTED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'ENOSYS', 'ENO
 /** Converts a system error with a known remedy to a StorageError. `file` is the default path. */
 export function explainDiskError(error: unknown, file: string): Error {
   const code = errorCode(error);
-  if (code === 'ENOSPC' || code === 'EDQUOT') return new DiskFullError(file);
+  if (code === 'ENOSPC' || code === 'EDQUOT') return new DiskFullError(file, pathOf(error));
   if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') {
     const syscall = error instanceof Error && 'syscall' in error ? error.syscall : undefined;
     const errorPath = pathOf(error);

@@ -1,7 +1,7 @@
 /** Finds the file system that a path is on, or would be created on, and what backs it. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { listOrEmpty, readOrEmpty } from '../../common/formats/optional-files.ts';
+import { attempt, listOrEmpty, readOrEmpty } from '../../common/formats/optional-files.ts';
 import { isDirectoryChanging, isDiskStalled } from './disk-stalls.ts';
 
 interface Mount {
@@ -19,6 +19,8 @@ const MEMORY_TYPES = ['tmpfs', 'ramfs', 'devtmpfs', 'rootfs'];
 const LAYERS_MAX = 4;
 const BLOCK_DEVICES = '/sys/class/block';
 const BTRFS = '/sys/fs/btrfs';
+/** A failed operation may have removed its temporary files again. */
+const INODES_NEEDED = 8;
 
 /** The type as shown by `mount`, such as `exfat`; `unknown` without /proc. */
 export function detectFileSystem(file: string): string {
@@ -27,6 +29,13 @@ export function detectFileSystem(file: string): string {
   } catch {
     return 'unknown';
   }
+}
+
+/** Whether the file system has free space, but cannot create more files. Both cause ENOSPC. */
+export function lacksInodes(file: string): boolean {
+  const stats = attempt(() => fs.statfsSync(findExistingAncestor(path.resolve(file))));
+  // Some file systems report no counts, and XFS derives its free inodes from the free blocks.
+  return stats !== undefined && stats.files > 0 && stats.ffree < INODES_NEEDED && stats.bavail > 0;
 }
 
 /**

@@ -129,6 +129,21 @@ describe('a full disk', { skip: mountSkipReason() }, () => {
     assert.equal(new Set(versions).size, versions.length, 'no acknowledged write is lost');
   });
 
+  it('is told from one without free inodes', async () => {
+    await (await serve()).stop('SIGTERM');
+    const { files, ffree } = fs.statfsSync(home.dataDir);
+    remount(home.dataDir, `size=8m,nr_inodes=${files - ffree}`);
+    const exit = await home.runToExit(home.configFile, env);
+    assertExit(exit, ExitCode.journalIo, /no free inodes to write .*df -i/);
+    const { output } = await awaitExit(startPicket(['doctor', home.configFile], { env }));
+    assert.match(output, /no free inodes/);
+    assert.doesNotMatch(output, /free up space/i);
+    const up = await awaitExit(startPicket(['up', '--dir', path.join(home.dataDir, 'up')]));
+    assert.match(up.output, /no free inodes/);
+    remount(home.dataDir, 'nr_inodes=1000');
+    await serve();
+  });
+
   it('ends the restarts after a snapshot that does not fit', async () => {
     home.configure(port, [`dataLogDir=${home.dir}/log`]);
     const server = await serve();

@@ -15,6 +15,7 @@ import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { type BackupSummary, verifyBackup } from '../../../storage/apache/backup-file.ts';
+import { describeInodeShortage } from '../../../storage/log/errors.ts';
 import { detectVolatileStorage } from '../../../storage/log/file-system.ts';
 import type { DataDirs } from '../../../storage/log/layout.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
@@ -184,8 +185,10 @@ async function downloadAndVerify(
     return { file: unfinished.publish(summary, new Date()), summary };
   } catch (error) {
     if (errorCode(error) === '') throw error;
-    const problem = `cannot write the backup to ${directory}: ${errorMessage(error)}`;
-    throw new CommandError(problem, ExitCode.snapshotIo, 'Check its permissions and its disk');
+    const shortage = describeInodeShortage(error);
+    const problem = `cannot write the backup to ${directory}: ${shortage ?? errorMessage(error)}`;
+    const remedy = shortage ? 'Delete other files there' : 'Check its permissions and its disk';
+    throw new CommandError(problem, ExitCode.snapshotIo, remedy);
   } finally {
     unfinished?.close();
   }

@@ -2,6 +2,7 @@
  * Writes the archive for a bug report. It copies no file and no log: each entry is built from the
  * fields, keys and names that are listed here, so nothing that is added elsewhere can leak into it.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -20,6 +21,7 @@ import type { Finding } from '../../../core/boards/finding.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import { readLocalHistory } from '../../../server/main/fault-history.ts';
 import { accessErrorCode } from '../../../storage/log/denied-access.ts';
+import { describeInodeShortage } from '../../../storage/log/errors.ts';
 import { detectFileSystem } from '../../../storage/log/file-system.ts';
 import {
   DATA_FOLDERS,
@@ -95,7 +97,7 @@ export async function writeBundle(file: string, { report, evidence }: Examinatio
   } catch (error) {
     const code = errorCode(error);
     if (code === 'ENOSPC') fs.rmSync(file, { force: true });
-    throw writeError(file, code);
+    throw writeError(file, describeInodeShortage(error) ?? code);
   }
 }
 

@@ -7,6 +7,7 @@ import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { statOf } from '../../../common/formats/optional-files.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { errorCode } from '../../../core/system-error.ts';
+import { lacksInodes } from '../../../storage/log/file-system.ts';
 import { journalDirectoryOf } from '../../../storage/log/layout.ts';
 
 export type FlushResult =
@@ -42,6 +43,9 @@ export function* flushFindings(result: FlushResult, config: PeerConfig): Finding
     if (result.error === 'timeout') {
       const text = `${disk} has not completed a flush within ${TIMEOUT_MS / 1000} s`;
       yield finding('error', 'disk-failed', text, 'look for disk errors in dmesg');
+    } else if (result.error === 'ENOSPC' && lacksInodes(config.dataLogDir)) {
+      const text = `${disk} is full: a test write found no free inodes`;
+      yield finding('error', 'disk-full', text, 'delete many small files there (see df -i)');
     } else if (['ENOSPC', 'EDQUOT'].includes(result.error)) {
       const text = `${disk} is full: a test write failed with ${result.error}`;
       yield finding('error', 'disk-full', text, 'free up space, or raise the quota');

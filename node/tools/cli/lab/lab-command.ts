@@ -1,4 +1,5 @@
 /** `picket lab`: lists, shows and runs scenarios, and cleans up after killed runs. */
+
 import { randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -7,6 +8,7 @@ import { parseConnectString } from '../../../client/session/connect-string.ts';
 import { printableLines } from '../../../core/printable.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { describeInodeShortage } from '../../../storage/log/errors.ts';
 import { BoardsError, type OperatorPrompt, type RealOptions } from '../../lab/boards/boards.ts';
 import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
 import { checkOtherVersion, usesOtherVersion } from '../../lab/boards/local/other-version.ts';
@@ -42,8 +44,9 @@ const SEED_LIMIT = 100_000;
 
 class ReportError extends CommandError {
   constructor(directory: string, cause: unknown) {
+    const reason = describeInodeShortage(cause) ?? errorCode(cause);
     super(
-      `Cannot write a report to ${path.resolve(directory)} (${errorCode(cause)}); choose ` +
+      `Cannot write a report to ${path.resolve(directory)} (${reason}); choose ` +
         'another directory with --reports.',
     );
   }

@@ -11,6 +11,7 @@ import { fieldsOf, isInteger, itemsOf, tryParseJson } from '../../../common/form
 import { readOrEmpty } from '../../../common/formats/optional-files.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { describeInodeShortage } from '../../../storage/log/errors.ts';
 import { MY_ID_FILE_NAME } from '../../../storage/log/layout.ts';
 import { lockOwner } from '../../../storage/log/lock/lock-file.ts';
 import { processExists } from '../../../storage/log/lock/lock-owner.ts';
@@ -102,8 +103,9 @@ export function writeFiles(plan: UpPlan): Login {
     return login;
   } catch (error) {
     if (error instanceof SecretFileError) throw new CommandError(error.message);
+    const reason = describeInodeShortage(error) ?? errorMessage(error);
     throw new CommandError(
-      `${plan.dir} cannot be written: ${errorMessage(error)}; choose another --dir`,
+      `${plan.dir} cannot be written: ${reason}; choose another --dir`,
       ExitCode.dataDir,
     );
   }

@@ -2,12 +2,14 @@
  * The common interface of the three kinds of lab boards: plain processes, virtual boards and real
  * boards. All times are `performance.now()` values of this process.
  */
+
 import type { Endpoint } from '../../../client/session/transport.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import type { Notification } from '../../../core/zab/election/vote.ts';
 import type { HistoryEntry } from '../../../core/zab/history.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import type { NetAddress } from '../../../server/net/sockets.ts';
+import { describeInodeShortage } from '../../../storage/log/errors.ts';
 import type { Command } from './commands.ts';
 import type { Fault, Program } from './faults.ts';
 
@@ -186,5 +188,9 @@ export const DISK_REMEDY = 'free some space, or set TMPDIR to another directory'
 export function addDiskRemedy(error: unknown): unknown {
   const isDiskError = ['ENOSPC', 'EDQUOT', 'EROFS', 'EACCES'].includes(errorCode(error));
   if (!isDiskError || !(error instanceof Error)) return error;
-  return new BoardsError(`the lab cannot write its files (${error.message}): ${DISK_REMEDY}`);
+  const shortage = describeInodeShortage(error);
+  const remedy = shortage ? 'delete some files, or set TMPDIR to another directory' : DISK_REMEDY;
+  return new BoardsError(
+    `the lab cannot write its files (${shortage ?? error.message}): ${remedy}`,
+  );
 }
