@@ -5,7 +5,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ConfigError, WHOLE_FILE_KEY } from '../../common/config/config-error.ts';
-import { parseProperties } from '../../common/config/properties.ts';
+import { detectNearMiss } from '../../common/config/near-misses.ts';
+import { type Property, parseProperties } from '../../common/config/properties.ts';
 import { decodeText } from '../../common/config/text-file.ts';
 import { explainDirectoryError } from '../log/errors.ts';
 import type { DataDirs } from '../log/layout.ts';
@@ -30,10 +31,23 @@ export function isFile(name: string): boolean {
 /** Throws ConfigError when the file sets no dataDir. */
 export function readConfiguredDirectories(file: string): ConfiguredDirectories {
   const values = readProperties(file);
-  const dataDir = values.get('dataDir') ?? '';
-  if (dataDir !== '') return { dataDir, dataLogDir: values.get('dataLogDir') || undefined };
+  const dataDir = values.get('dataDir')?.value ?? '';
+  if (dataDir !== '') return { dataDir, dataLogDir: values.get('dataLogDir')?.value || undefined };
   const message = "is not set; specify the server's zoo.cfg or its data directory";
   throw new ConfigError([{ ...WHOLE_FILE, file, key: 'dataDir', message }]);
+}
+
+/** Throws ConfigError if a directory that `isSuspect` has a likely mistake, such as quotes. */
+export function refuseNearMisses(
+  file: string,
+  isSuspect: (directory: string, key: string) => boolean,
+): void {
+  const problems = [...readProperties(file).values()].flatMap((entry) => {
+    const { key, value, line } = entry;
+    const message = /^data(Log)?Dir$/.test(key) ? detectNearMiss(entry) : undefined;
+    return message && isSuspect(value, key) ? { file, line, key, value, message } : [];
+  });
+  if (problems.length > 0) throw new ConfigError(problems);
 }
 
 /** Whether `location` is an ensemble's zoo.cfg, as opposed to a standalone one or a directory. */
@@ -43,10 +57,10 @@ export function listsServers(location: string): boolean {
   return servers.length > 1 || keys.includes('dynamicConfigFile');
 }
 
-function readProperties(file: string): Map<string, string> {
+function readProperties(file: string): Map<string, Property> {
   if (fs.statSync(file).size > CONFIG_BYTES_MAX) return new Map();
   const { entries } = parseProperties(decodeText(fs.readFileSync(file)).text);
-  return new Map(entries.map(({ key, value }) => [key, value]));
+  return new Map(entries.map((it) => [it.key, it]));
 }
 
 /** Location of a problem that concerns the whole file. */
@@ -63,6 +77,10 @@ export function resolvePicketDirectories(location: string, logDir: string | unde
   const configured = isConfig
     ? readConfiguredDirectories(location)
     : { dataDir: location, dataLogDir: undefined };
+  // A quoted path is relative, so the data would end up below the current directory.
+  const isStray = (directory: string, key: string): boolean =>
+    !(path.isAbsolute(directory) || fs.existsSync(directory) || (key === 'dataLogDir' && logDir));
+  if (isConfig) refuseNearMisses(location, isStray);
   const dataDir = path.resolve(configured.dataDir);
   return { dataDir, dataLogDir: path.resolve(logDir ?? configured.dataLogDir ?? dataDir) };
 }

@@ -54,6 +54,27 @@ function writeConfig(file: string, ...lines: readonly string[]): string {
   return file;
 }
 
+test('quotes around a directory are named, in the source and in the target', async () => {
+  const file = path.join(home.dir, 'their.cfg');
+  const args = ['import', file, '--to', home.dataDir];
+  writeConfig(file, `dataDir="${fixture.dataDir}"`);
+  await assertRefused(args, /cfg:1: dataDir=".*": the quotes are read as part of the value/);
+  const source = [fixture.dataDir, '--log-dir', logDir];
+  await assertRefused(['import', ...source, '--to', file], /dataDir=".*": the quotes/);
+  writeConfig(file, `dataDir=${fixture.dataDir}`, `dataLogDir='${logDir}'`);
+  await assertRefused(args, /cfg:2: dataLogDir='.*': the quotes/);
+});
+
+test('an unusable myid is not taken for server 1', async () => {
+  const file = path.join(fixture.dataDir, 'myid');
+  const args = [fixture.dataDir, '--log-dir', logDir, '--to'];
+  fs.writeFileSync(file, '');
+  await assertRefused(['import', ...args, home.dataDir], /myid is empty; .* or pass --sid N/);
+  assert.match(await assertImports([...args, home.dataDir, '--sid', '2']), /for server 2;/);
+  fs.writeFileSync(file, '\ufeff"3"\r\n');
+  assert.match(await assertImports([...args, path.join(home.dir, 'other')]), /for server 3;/);
+});
+
 test('zoo.cfg alone provides both directories and the sid', async () => {
   fs.writeFileSync(path.join(fixture.dataDir, 'myid'), '3\n');
   const file = path.join(home.dir, 'their.cfg');

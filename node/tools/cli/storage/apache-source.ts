@@ -19,6 +19,7 @@ import {
   type ConfiguredDirectories,
   isFile,
   readConfiguredDirectories,
+  refuseNearMisses,
 } from '../../../storage/offline/config-directories.ts';
 
 export interface ApacheSource {
@@ -32,6 +33,9 @@ export function resolveApacheSource(source: string, logDir: string | undefined):
   if (!isFile(source)) return { dataDir: stripVersionDirectory(source), dataLogDir: logDir };
   const file = path.resolve(source);
   const configured = readConfiguredDirectories(file);
+  const isMissing = (directory: string): boolean =>
+    !listBaseDirectories(file).some((base) => fs.existsSync(path.resolve(base, directory)));
+  refuseNearMisses(file, (it, key) => isMissing(it) && (key === 'dataDir' || logDir === undefined));
   const [found, ...others] = resolveDirectories(file, configured);
   if (found !== undefined && others.length === 0) {
     return { dataDir: found.dataDir, dataLogDir: logDir ?? found.dataLogDir };

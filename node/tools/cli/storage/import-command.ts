@@ -71,7 +71,8 @@ export function runImport(location: string, options: ImportOptions): Promise<num
       : await restore(resolveApacheSource(location, options.logDir), options, readOptions);
     const directories = resolveTarget(location, options);
     // A backup has no server id. In an ensemble, a default would give every board the same id, 1.
-    const defaultSid = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
+    const backupSid = isBackup && listsServers(options.to ?? '') ? null : 1;
+    const defaultSid = isBackup ? backupSid : (restored.sid ?? readOtherSid(location, options));
     const sid = resolveSid(directories.dataDir, options.sid, defaultSid);
     progress.clear();
     if (typeof sid === 'string') throw new CommandError(printable(sid));
@@ -129,11 +130,20 @@ function findTargetConfig(to: string | undefined, dataDir: string): string | und
   return packaged?.dataDir === dataDir ? CONFIG_DEFAULT : undefined;
 }
 
+/** For a source whose `myid` is missing or is not a plain number. May return an error message. */
+function readOtherSid(location: string, { logDir }: ImportOptions): number | string {
+  const { dataDir } = resolveApacheSource(location, logDir);
+  const sid = readMyId(path.join(dataDir, MY_ID_FILE_NAME), readTextIfExists) ?? 1;
+  if (typeof sid === 'number') return sid;
+  // A standalone ZooKeeper server ignores the file.
+  return isFile(location) && !listsServers(location) ? 1 : `${sid}, or pass --sid N`;
+}
+
 /** Returns the sid, or an error message. The target's `myid` takes precedence. */
 function resolveSid(
   dataDir: string,
   requestedSid: number | undefined,
-  defaultSid: number | null,
+  defaultSid: number | string | null,
 ): number | string {
   const file = path.join(dataDir, MY_ID_FILE_NAME);
   const sid = readMyId(file, readTextIfExists) ?? requestedSid ?? defaultSid;
