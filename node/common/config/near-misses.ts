@@ -20,6 +20,8 @@ const TEMPLATES = [
 const COMMENT = /\s(#|\/\/|;\s[a-z]+(\s|$))|\d#/i;
 const HOST_KEY = /^server\.|(Address|Host)$/;
 
+export const QUOTES_REASON = 'the quotes are read as part of the value; remove them';
+
 /** Returns the cause and the remedy, or undefined if the line looks intentional. */
 export function detectNearMiss({
   key,
@@ -35,9 +37,7 @@ export function detectNearMiss({
   if (COMMENT.test(value)) {
     return 'a trailing comment is read as part of the value; move it to a separate line';
   }
-  if (/^(["']).*\1$/.test(normalizePunctuation(value))) {
-    return 'the quotes are read as part of the value; remove them';
-  }
+  if (/^(["']).*\1$/.test(normalizePunctuation(value))) return QUOTES_REASON;
   if (hasTrait(key, 'path')) return detectWindowsPath(key, rawValue) ?? detectPathNearMiss(value);
   const scheme = /^[a-z]+:\/\//i.exec(value)?.[0];
   if (scheme !== undefined && HOST_KEY.test(key))

@@ -174,10 +174,10 @@ export class Settings {
     return entry === undefined || hasTrait(key, 'secret') ? undefined : detectNearMiss(entry);
   }
 
-  /** Warns about a near miss in an otherwise valid value. */
+  /** Warns about a near miss in an otherwise valid value, whose intended value is not used. */
   warnAboutNearMiss(key: string): void {
     const reason = this.#explainedKeys.has(key) ? undefined : this.explain(key);
-    if (reason !== undefined) this.warn(key, reason);
+    if (reason !== undefined) this.warnIgnored(key, reason);
   }
 
   /** Records an invalid or missing key. A near miss in its line replaces `message`. */

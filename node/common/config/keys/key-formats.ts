@@ -121,9 +121,22 @@ export function parseBrokerUrl(text: string, reject: Reject): string {
     const remedy = 'use picket.mqtt.username and picket.mqtt.passwordFile';
     reject(`must not contain credentials; ${remedy}`, { hasSecret: true });
   } else if (!isValid) {
-    reject('must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:)');
+    const form = 'must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:)';
+    reject(findUrlMistake(text) ?? form);
   }
   return text;
+}
+
+/** Why a URL names no reachable host, even if it parses. Quotes no part that may be a secret. */
+export function findUrlMistake(url: string): string | undefined {
+  const [, scheme, rest = ''] = /^(\w+:\/\/)(.*)/.exec(url) ?? [];
+  const second = /^[a-z]+:\/\//i.exec(rest)?.[0];
+  if (second !== undefined) return `has two schemes, ${scheme} and ${second}; keep only one`;
+  if (/^\[?[\da-f]*:[\da-f]*:[\da-f:]*%/i.test(rest))
+    return 'cannot have an IPv6 zone such as %eth0; use a name, or an address that needs no zone';
+  if (/^[\da-f]*:[\da-f]*:[\da-f:]*$/i.test(rest))
+    return `needs brackets around an IPv6 address, like ${scheme}[fd00::1]`;
+  return undefined;
 }
 
 export function topicParser(example?: string): Parser<string> {

@@ -3,6 +3,7 @@
 import { isInSubtree } from '../../../core/tree/path.ts';
 import type { MqttConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
+import { findUrlMistake } from './key-formats.ts';
 import { isValidBaseTopic } from './mqtt-base.ts';
 import { readMqttTls } from './mqtt-tls-keys.ts';
 import { readMqttWrites } from './mqtt-write-keys.ts';
@@ -15,6 +16,9 @@ export function readMqtt(settings: Settings, keys: PicketValues): MqttConfig | u
   const url = keys['picket.mqtt.url'];
   const tls = readMqttTls(settings, url);
   if (url === undefined) return undefined;
+  // Only a warning, because the server works without its broker.
+  const mistake = URL.canParse(url) ? findUrlMistake(url) : undefined;
+  if (mistake !== undefined) settings.warnIgnored('picket.mqtt.url', mistake);
   const passwordFile = keys['picket.mqtt.passwordFile'];
   const username = keys['picket.mqtt.username'];
   if (passwordFile !== undefined && username === undefined) {

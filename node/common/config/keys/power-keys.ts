@@ -3,9 +3,11 @@
  * `picket.power.N=DRIVER,name=value,…` is the device that switches server N. An error here cuts the
  * power of the wrong board, so options that depend on the wiring are never guessed.
  */
+
 import { type ParsedMembership, parseSidOfKey } from '../membership.ts';
 import type { MqttConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
+import { findUrlMistake } from './key-formats.ts';
 import type { Contact, NetworkAccess, PowerSwitchConfig } from './power-line.ts';
 
 const PREFIX = 'picket.power.';
@@ -54,6 +56,8 @@ export function readPower(
       settings.problem(key, `is the same switch as ${PREFIX}${other}; each board needs its own`);
     } else {
       warnAboutUnstablePort(settings, key, line);
+      const mistake = 'access' in line && findUrlMistake(line.access.url);
+      if (mistake) settings.warnIgnored(key, `its URL ${mistake}`);
       power.set(sid, line);
     }
   }
@@ -187,7 +191,8 @@ function readUrl(
 ): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const isValid = url !== undefined && url.hostname !== '' && protocols.includes(url.protocol);
-  if (!isValid) options.fail(`${name} must be like ${protocols[0]}//10.0.0.15`);
+  const mistake = findUrlMistake(text);
+  if (!isValid) options.fail(`${name} ${mistake ?? `must be like ${protocols[0]}//10.0.0.15`}`);
   return text.replace(/\/+$/, '');
 }
 

@@ -1,6 +1,7 @@
 /** The options of `picket init` that choose the broker, the web UI and required logins. */
 import fs from 'node:fs';
 import process from 'node:process';
+import { findUrlMistake } from '../../../common/config/keys/key-formats.ts';
 import { readConfigText } from '../../../common/config/load-config.ts';
 import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
 import { checkUserName, generatePassword, readUsers } from '../../management/board/board-users.ts';
@@ -30,6 +31,8 @@ const FIRST_USER = 'admin';
 export async function readChoices(board: LocalBoard, options: ChoiceOptions): Promise<Choices> {
   const { mqtt, mqttUsername, mqttCaFile, webUi, requireLogin } = options;
   const { config, settings } = board.read();
+  const mistake = findUrlMistake(mqtt ?? '');
+  if (mistake !== undefined) throw new CommandError(`--mqtt ${mistake}`);
   const needsBroker = (mqttUsername ?? options.mqttPasswordFile ?? mqttCaFile) !== undefined;
   if (needsBroker && (mqtt ?? config.mqtt) === undefined)
     throw new CommandError("the broker's login and CA need --mqtt URL");

@@ -1,6 +1,7 @@
 /** Checks the MQTT options up front, so that problems do not show only in server logs. */
 import { ZooKeeperError } from '../../../client/session/client-error.ts';
 import { availableMemory } from '../../../common/config/available-memory.ts';
+import { findUrlMistake } from '../../../common/config/keys/key-formats.ts';
 import { BASE_RULE, isValidBaseTopic } from '../../../common/config/keys/mqtt-base.ts';
 import { readMqtt } from '../../../common/config/keys/mqtt-keys.ts';
 import { isTlsBroker } from '../../../common/config/keys/mqtt-tls-keys.ts';
@@ -16,6 +17,8 @@ import { listMqttTlsFiles, mqttFeatureLines, type UpOptions, type UpPlan } from 
 /** Throws CommandError. Messages never include the URL, which may contain a password. */
 export function checkMqttOptions(options: UpOptions): void {
   const { mqtt, mqttTopic, mqttUsername, mqttPasswordFile } = options;
+  const mistake = findUrlMistake(mqtt ?? '');
+  if (mistake !== undefined) throw new CommandError(`--mqtt ${mistake}`);
   if (mqtt !== undefined && !isBrokerUrl(mqtt)) {
     throw new CommandError(
       '--mqtt must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:); pass ' +

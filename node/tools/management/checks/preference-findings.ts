@@ -3,6 +3,8 @@
 import { buildQuorumVerifier } from '../../../common/config/config-text.ts';
 import { PREFER_KEY } from '../../../common/config/keys/domain-keys.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
+import { QUOTES_REASON } from '../../../common/config/near-misses.ts';
+import { normalizePunctuation } from '../../../common/config/text-file.ts';
 import { type Domains, formatDomain, formatServers } from '../../../core/boards/domains.ts';
 import { isInDomain } from '../../../core/boards/leader-preference.ts';
 import { reportedDomains } from '../../../server/ensemble/reported-members.ts';
@@ -29,6 +31,10 @@ export async function checkPreferredDomain(read: ConfigReadResult): Promise<void
   const { domains, voters, members } = layout;
   const inside = members.filter((sid) => isInDomain(domains.get(sid), domain));
   if (inside.some((sid) => voters.includes(sid))) return;
+  const hasQuotes = /["']/.test(normalizePunctuation(domain));
+  const nearMiss = settings.explain(PREFER_KEY) ?? (hasQuotes ? QUOTES_REASON : undefined);
+  if (inside.length === 0 && nearMiss !== undefined)
+    return settings.warnIgnored(PREFER_KEY, nearMiss);
   const problem = `no voter is in ${domain}, so the preference has no effect`;
   if (inside.length > 0) {
     // The leader would demote a server that is not eligible again.
