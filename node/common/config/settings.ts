@@ -14,7 +14,12 @@ import {
 } from './keys/key-formats.ts';
 import { hasTrait } from './keys/key-traits.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
-import { detectNearMiss, detectWindowsPath, placeholderHint } from './near-misses.ts';
+import {
+  detectNearMiss,
+  detectWindowsPath,
+  placeholderHint,
+  QUOTES_REASON,
+} from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
 import { normalizePunctuation } from './text-file.ts';
 
@@ -174,10 +179,11 @@ export class Settings {
     return entry === undefined || hasTrait(key, 'secret') ? undefined : detectNearMiss(entry);
   }
 
-  /** Warns about a near miss in an otherwise valid value, whose intended value is not used. */
+  /** Warns about a near miss in an otherwise valid value. No change may introduce quotes. */
   warnAboutNearMiss(key: string): void {
     const reason = this.#explainedKeys.has(key) ? undefined : this.explain(key);
-    if (reason !== undefined) this.warnIgnored(key, reason);
+    if (reason === QUOTES_REASON) this.warnIgnored(key, reason);
+    else if (reason !== undefined) this.warn(key, reason);
   }
 
   /** Records an invalid or missing key. A near miss in its line replaces `message`. */
