@@ -54,7 +54,8 @@ describe('znode commands for scripts', { concurrency: 3, timeout: 600_000 }, () 
 
   it('no command stores or passes on other bytes than it was given', async () => {
     const latin1 = `"$(printf 'M\\344rz')"`;
-    await fails(`picket cli create /latin ${latin1}`, 2, /argument 4 is not valid UTF-8/);
+    const cli = 'picket cli -server $PICKET_SERVER';
+    await fails(`${cli} create /latin ${latin1}`, 2, /argument 6 is not valid UTF-8/);
     await fails(`picket watch /latin -- echo ${latin1}`, 2, /not valid UTF-8.*script/);
     await fails(`picket lock /latin -- echo ${latin1}`, 125, /argument 5 is not valid UTF-8/);
     await fails(`picket elect --id ${latin1} /latin -- true`, 125, /not valid UTF-8/);
