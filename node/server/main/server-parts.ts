@@ -46,6 +46,7 @@ import { openPeerSecurity } from './peer-security.ts';
 import { examineServer, type SelfCheckOptions } from './self-check.ts';
 import { formatServerStatus } from './server-status.ts';
 import { dryRunInWorker, startSettingsOf } from './start-check.ts';
+import { StartFiles } from './start-files.ts';
 import { StatsSampler } from './stats-sampler.ts';
 import { readSaslUsers, UserReload } from './user-reload.ts';
 
@@ -153,6 +154,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
     Object.assign(lines, { [JAAS_FILE_KEY]: linePrints(current)[JAAS_FILE_KEY] });
   });
   if (audit !== null) runtime.replica.recorders.push(audit);
+  const startFiles = new StartFiles(config);
   const backups = new LocalBackups(runtime, lastBackup, log);
   const agentSocket = new HostAgentSocket({
     directory: config.dataDir,
@@ -168,7 +170,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
       facts = parseBoardFacts(reportedFacts);
     },
     onOtherMessage: (fields, link) => {
-      for (const part of [backups, users]) void part.handle(fields, link);
+      for (const part of [backups, users, startFiles]) void part.handle(fields, link);
     },
   });
   const { clientPort } = runtime;
