@@ -74,7 +74,7 @@ export const TLS_RULES: Rules = {
   maxVersion: TLS_VERSION,
   ciphers: STRING,
 };
-export const VERSION_ONLY_RULES: Rules = { version: integer(-1) };
+export const VERSION_ONLY_RULES: Rules = { version: integer(-INT32_MAX - 1) };
 export const VERSION_RULES: Rules = { ...CALL_RULES, ...VERSION_ONLY_RULES };
 
 export function integer(min: number, max = INT32_MAX): Rule {

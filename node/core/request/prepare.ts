@@ -236,7 +236,7 @@ function matchesVersion(version: number, expected: number): boolean {
 }
 
 /** Wraps at 32 bits and skips -1, which means "any version" in a request. */
-function nextVersion(version: number): number {
+export function nextVersion(version: number): number {
   const next = (version + 1) | 0;
   return next === -1 ? 0 : next;
 }

@@ -24,5 +24,5 @@ export function listAclChanges(
 }
 
 export function mayHaveBeenPrivate(node: Znode): boolean {
-  return node.aversion > 0 || isPrivate(node);
+  return node.aversion !== 0 || isPrivate(node);
 }

@@ -130,7 +130,7 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
     if (typeof isSequential !== 'boolean') throw badArguments('sequential must be true or false');
     if (typeof path !== 'string') throw badArguments('path must be a string like "/lamp"');
     checkPath(path, isSequential);
-    if (!isInteger(version, -VERSION_MAX, VERSION_MAX))
+    if (!isInteger(version, -VERSION_MAX - 1, VERSION_MAX))
       throw badArguments("version must be an integer: the znode's version");
     return { ...header, op, path, data: decodeData(op, fields), version, isSequential };
   });

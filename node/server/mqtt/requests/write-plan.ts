@@ -6,6 +6,7 @@
 import { createRequest } from '../../../client/session/create-request.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
+import { nextVersion } from '../../../core/request/prepare.ts';
 import { CreateMode, type MultiOp } from '../../../core/request/requests.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { parentOf } from '../../../core/tree/path.ts';
@@ -86,7 +87,7 @@ function planSet({ path, data, version }: Request, node: Znode, access: Access):
   const changed = !access.isPublished(node) || !isSame(node.dataView, data);
   return {
     ops: changed ? [{ type: OpCode.setData, path, data, version }] : [],
-    predicted: { version: node.version + (changed ? 1 : 0), changed },
+    predicted: { version: changed ? nextVersion(node.version) : node.version, changed },
     isPublic: isPublic(node.acl),
   };
 }

@@ -1,6 +1,6 @@
 /** Command-line definition of the commands for shell scripts. */
 import process from 'node:process';
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import {
   addConnectionOptions,
@@ -12,7 +12,6 @@ import type { ElectOptions, LockOptions } from './lock-command.ts';
 import type { WatchOptions } from './watch-command.ts';
 import type { ListOptions, RemoveOptions, SetOptions, ZnodeOptions } from './znode-command.ts';
 
-const VERSION = wholeNumber(0, 2 ** 31 - 1);
 const WEEK_MS = 7 * 24 * HOUR_MS;
 
 export function addScriptCommands(program: Command, setExitCode: (exitCode: number) => void): void {
@@ -65,7 +64,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
 
   addZnodeCommand('set', 'write a znode, creating it and its parents if needed', '/config/speed 3')
     .argument('[value]', 'the data (default: standard input); put -- before a leading dash')
-    .option('--if-version <n>', 'write only if the znode exists with this version', VERSION)
+    .option('--if-version <n>', 'write only if the znode exists with this version', parseVersion)
     .action(async (path: string, value: string | undefined, options: SetOptions, self: Command) => {
       // In other programs `-` means standard input, so storing it could overwrite data by mistake.
       if (value === '-' && !process.argv.includes('--')) {
@@ -86,7 +85,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
   addZnodeCommand('rm', 'delete a znode', '-r /config')
     .option('-r, --recursive', 'also delete its descendants', false)
     .option('-f, --force', 'succeed if the znode does not exist', false)
-    .option('--if-version <n>', 'delete only if the znode has this version', VERSION)
+    .option('--if-version <n>', 'delete only if the znode has this version', parseVersion)
     .action(async (path: string, options: RemoveOptions) => {
       const { runRemove } = await import('./znode-command.ts');
       setExitCode(await runRemove(path, options));
@@ -140,6 +139,16 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
           : runShowLeader(path, options)),
       );
     });
+}
+
+/** Versions wrap to negative numbers. To a server, -1 means "any version". */
+function parseVersion(text: string): number {
+  const version = Number(text);
+  if (version === -1) {
+    throw new InvalidArgumentError('It would match any version; for that, omit the option.');
+  }
+  if (/^-?\d+$/.test(text) && version === (version | 0)) return version;
+  throw new InvalidArgumentError('It must be a whole number from -2147483648 to 2147483647.');
 }
 
 function addLongRunningOptions(command: Command): Command {
