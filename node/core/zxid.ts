@@ -13,6 +13,12 @@ const COUNTERS = 2 ** 32;
 /** The largest epoch whose zxids are exact in a double. */
 export const EPOCH_MAX = 2 ** 21 - 1;
 
+export const EPOCH_REMEDY =
+  'copy the znodes to a new ensemble with a client; see docs/reference/limits.md';
+
+/** Too few epochs to start an ensemble with: one bad day could use them up. */
+const EPOCH_RESERVE = 1000;
+
 /** The last counter that a leader may assign before a new epoch must start. */
 export const COUNTER_MAX = COUNTERS - 1;
 
@@ -20,6 +26,10 @@ export function makeZxid(epoch: number, counter: number): Zxid {
   invariant(epoch >= 0 && epoch <= EPOCH_MAX, 'epoch fits in a zxid', { epoch });
   invariant(counter >= 0 && counter <= COUNTER_MAX, 'counter fits in a zxid', { counter });
   return epoch * COUNTERS + counter;
+}
+
+export function isNearLastEpoch(epoch: number): boolean {
+  return epoch > EPOCH_MAX - EPOCH_RESERVE;
 }
 
 export function epochOf(zxid: Zxid): number {

@@ -12,6 +12,8 @@ import { systemTimers } from '../../common/system/system-clock.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { EnsembleId } from '../../core/zab/identity.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
+import { EPOCH_MAX, EPOCH_REMEDY, isNearLastEpoch } from '../../core/zxid.ts';
+import { StorageError } from '../log/errors.ts';
 import {
   type DataDirs,
   ENSEMBLE_FILE_NAME,
@@ -51,6 +53,7 @@ export async function writePicketData(
   tree: DataTree,
   { ensemble, origin, ...state }: InitialState,
 ): Promise<void> {
+  requireEpochsLeft(state.acceptedEpoch, 'the data');
   const { dataDir, dataLogDir } = directories;
   const idFile = path.join(dataDir, MY_ID_FILE_NAME);
   // Move the journal into place last: without it, a server does not start from the other files, so
@@ -71,6 +74,13 @@ export async function writePicketData(
     const text = formatEnsembleFile(ensemble, journalId, origin);
     writePrivateFile(path.join(staged.dataDir, ENSEMBLE_FILE_NAME), text);
   });
+}
+
+/** Throws StorageError if an ensemble that starts at `epoch` could soon elect no leader. */
+export function requireEpochsLeft(epoch: number, source: string, remedy = EPOCH_REMEDY): void {
+  if (!isNearLastEpoch(epoch)) return;
+  const problem = `with ${source}, only ${EPOCH_MAX - epoch} epochs would be left for elections`;
+  throw new StorageError('EpochsExhaustedError', problem, `Instead, ${remedy}`);
 }
 
 function writeStore(

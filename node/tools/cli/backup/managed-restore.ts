@@ -16,6 +16,7 @@ import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { readFormerData } from '../../../storage/offline/former-data.ts';
 import { unlessUnreadable } from '../../../storage/offline/picket-data.ts';
 import { predictStart } from '../../../storage/offline/start-prediction.ts';
+import { requireEpochsLeft } from '../../../storage/offline/write-picket-data.ts';
 import { peekEnsembleId, readOrigin } from '../../../storage/replica/ensemble-file.ts';
 import { formatObstacle } from '../../../storage/replica/start-decision.ts';
 import { writeEdit } from '../../management/board/config-editor.ts';
@@ -271,6 +272,7 @@ export class ManagedRestore {
     if (typeof outcome === 'string') return await this.becomeFollower(outcome);
     const { minEpoch } = this.options;
     const plan = planSource(config, known, backup, note, outcome, { lastEpoch, minEpoch });
+    requireEpochsLeft(plan.epoch, "the members' former data");
     this.updateFile(plan);
     endSessions(tree);
     const state = {

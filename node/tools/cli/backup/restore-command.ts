@@ -19,6 +19,7 @@ import { errorCode } from '../../../core/system-error.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { CONFIG_PATH } from '../../../core/tree/special-znodes.ts';
 import { isEnsembleIdText } from '../../../core/zab/identity.ts';
+import { skipEpochs } from '../../../core/zab/leader/epoch-choice.ts';
 import { parseConfiguration } from '../../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -42,6 +43,7 @@ import {
   predictStartAfter,
   readLocalState,
 } from '../../../storage/offline/start-prediction.ts';
+import { requireEpochsLeft } from '../../../storage/offline/write-picket-data.ts';
 import { otherVoters } from '../../../storage/replica/start-decision.ts';
 import { isWritable, setLines, writeEdit } from '../../management/board/config-editor.ts';
 import {
@@ -80,6 +82,8 @@ export interface RestoreOptions extends ManagedOptions {
 
 const NAME_A_BACKUP = `Name a backup file. To convert ZooKeeper's data, use ${picket('import')}`;
 
+const ELSEWHERE = 'restore into an empty dataDir and dataLogDir; fencing tokens then start lower';
+
 const NO_FORMER_DATA = `
 This board has no data from after the backup. If the ensemble has been restored or recovered since
 then, repeat this command with --min-epoch: see docs/operate/backup.md, "Fencing tokens".`;
@@ -97,9 +101,15 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
       throw invocationError(`${source} is a directory`, 'Name one backup, the same on every board');
     }
     const { backup, members } = await verifyAndShow(source, progress);
+    requireEpochsLeft(skipEpochs(backup.epoch), 'this backup');
     if (options.dryRun) return ExitCode.ok;
     const edit = options.forgetMembers ? planWithoutMembers(options.config) : undefined;
     const config = loadOwnConfig(options, edit?.bytes);
+    requireEpochsLeft(
+      skipEpochs(readFormerData(config).epoch),
+      "this board's former data",
+      ELSEWHERE,
+    );
     if (await wouldServeAlone(config, options))
       await refuseMemberAddress(config, [...members, ...(edit?.former ?? [])], backup.ensembleId);
     const load = () => loadTree(source, config, progress);
