@@ -20,7 +20,7 @@ import {
   type Request,
   WatcherType,
 } from '../../core/request/requests.ts';
-import { hasCode, ZooKeeperError } from './client-error.ts';
+import { explainRefusal, hasCode, ZooKeeperError } from './client-error.ts';
 import { pathProblem, prependChroot, stripChroot } from './client-path.ts';
 import {
   type WatchEvent,
@@ -90,7 +90,7 @@ export class ClientCalls {
         (err, body) => {
           onResultCode?.(err);
           if (err === 0) settle(() => decode(body), resolve, reject);
-          else reject(new ZooKeeperError(err, path));
+          else reject(new ZooKeeperError(err, path, explainRefusal(err, request)));
         },
         reject,
       );

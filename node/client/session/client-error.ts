@@ -1,6 +1,14 @@
 /** Errors that the client's promises reject with: ZooKeeper's codes, names and messages. */
 import { ErrorCode } from '../../core/request/error-code.ts';
-import type { MultiOp } from '../../core/request/requests.ts';
+import {
+  isSequentialMode,
+  isTtlMode,
+  type MultiOp,
+  type Request,
+} from '../../core/request/requests.ts';
+import { isTtl } from '../../core/tree/owner.ts';
+import { PATH_LENGTH_MAX } from '../../core/tree/path.ts';
+import { SEQUENCE_END, SEQUENCE_REFUSAL } from '../../core/tree/sequence-counter.ts';
 import type { TxnResult } from '../../core/tree/txn-result.ts';
 
 /** The default name and message are the capitalized `ErrorCode` key. These maps override them. */
@@ -82,14 +90,32 @@ export function hasCode(error: unknown, code: ErrorCode): error is ZooKeeperErro
   return error instanceof ZooKeeperError && error.code === code;
 }
 
+/** A reply has only a code, but a valid sequential create has just one reason for BadArguments. */
+export function explainRefusal(
+  code: number,
+  request: Request | MultiOp | undefined,
+): ErrorOptions | undefined {
+  if (code !== ErrorCode.badArguments || request === undefined || !('flags' in request)) return;
+  const { path, flags, ttlMs } = request;
+  const isValid =
+    `${path}${SEQUENCE_END}`.length <= PATH_LENGTH_MAX && (!isTtlMode(flags) || isTtl(ttlMs));
+  return isValid && isSequentialMode(flags) ? { cause: new Error(SEQUENCE_REFUSAL) } : undefined;
+}
+
 /** The error of a failed multi: the operation that failed, and the server's result for each. */
 export class MultiError extends ZooKeeperError {
   readonly index: number;
   /** The codes are 0 before `index`, the error at `index`, and RuntimeInconsistency after it. */
   readonly results: readonly TxnResult[];
 
-  constructor(code: number, path: string | undefined, index: number, results: TxnResult[]) {
-    super(code, path);
+  constructor(
+    code: number,
+    path: string | undefined,
+    index: number,
+    results: TxnResult[],
+    options?: ErrorOptions,
+  ) {
+    super(code, path, options);
     this.index = index;
     this.results = results;
   }
@@ -101,6 +127,7 @@ export class MultiError extends ZooKeeperError {
     if (index === -1) index = results.findIndex(({ err }) => err !== 0);
     const result = results[index];
     if (result === undefined) return undefined;
-    return new MultiError(result.err, ops[index]?.path, index, results);
+    const op = ops[index];
+    return new MultiError(result.err, op?.path, index, results, explainRefusal(result.err, op));
   }
 }

@@ -46,6 +46,7 @@ export const FINDING_CODES = [
   'peer-board',
   'not-serving',
   'tree-full',
+  'limit',
   'mqtt',
   'mqtt-retained',
   'versions-differ',

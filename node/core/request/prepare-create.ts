@@ -3,6 +3,7 @@ import { NO_SESSION, type SessionId } from '../session-id.ts';
 import { type AclList, Perms } from '../tree/acl/acl.ts';
 import { CONTAINER_OWNER, isTtl, ownerKind, ttlOwner } from '../tree/owner.ts';
 import { PATH_LENGTH_MAX, parentOf, validatePath } from '../tree/path.ts';
+import { sequenceNumbersLeft } from '../tree/sequence-counter.ts';
 import type { SingleTxn } from '../tree/txn.ts';
 import { ErrorCode } from './error-code.ts';
 import { OpCode } from './op-code.ts';
@@ -31,9 +32,11 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
   if (!scope.isAllowed(parent.acl, Perms.create)) return errorTxn(ErrorCode.noAuth);
-  const path = isSequentialMode(request.flags)
-    ? request.path + formatSequence(parent.cversion)
-    : request.path;
+  const isSequential = isSequentialMode(request.flags);
+  if (isSequential && sequenceNumbersLeft(parent.cversion) === 0) {
+    return errorTxn(ErrorCode.badArguments);
+  }
+  const path = isSequential ? request.path + formatSequence(parent.cversion) : request.path;
   if (validatePath(path, false) !== null || path.length > PATH_LENGTH_MAX) {
     return errorTxn(ErrorCode.badArguments);
   }
@@ -62,11 +65,9 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   return buildCreateTxn(request, path, acl, parentCversion);
 }
 
-/** The sequence suffix, as Java's `%010d`. After a wraparound, it starts with a minus sign. */
+/** The sequence suffix, as Java's `%010d`. */
 export function formatSequence(cversion: number): string {
-  return cversion < 0
-    ? `-${String(-cversion).padStart(9, '0')}`
-    : String(cversion).padStart(10, '0');
+  return String(cversion).padStart(10, '0');
 }
 
 /**

@@ -48,6 +48,8 @@ interface TreeParts {
   readonly quotas: Quotas;
   /** `size` is the length of the path and the data. */
   added(row: number, size: number, owner: SessionId): void;
+  /** The stored cversion of a znode has been set. */
+  counted(row: number, cversion: number): void;
   /** Called up to a batch after the znode was added. */
   onDuplicate(path: string): never;
 }
@@ -111,6 +113,7 @@ export class BulkLoader {
     tree.digest.replace(0, digest);
     const size = this.parentPath.length + 1 + name.length + Math.max(0, dataLength);
     tree.added(row, size, node.ephemeralOwner);
+    tree.counted(row, node.cversion);
     return true;
   }
 
@@ -120,6 +123,7 @@ export class BulkLoader {
     if (parent === null || parentCversion < 0 || parentCversion <= parent.cversion) return false;
     if (!this.add(bytes, node)) return false;
     parent.cversion = parentCversion;
+    this.tree.counted(parent.row, parentCversion);
     parent.pzxid = Math.max(parent.pzxid, node.czxid);
     this.isParentChanged = true;
     return true;

@@ -20,6 +20,7 @@ import { OwnedZnodes } from './owned-znodes.ts';
 import { CONTAINER_OWNER, ttlOwner } from './owner.ts';
 import { childPath, parentOf } from './path.ts';
 import { Quotas } from './quota.ts';
+import { isNearSequenceEnd } from './sequence-counter.ts';
 import { CONFIG_PATH, initialRecord, SPECIAL_PATHS } from './special-znodes.ts';
 import { DEFAULT_HASH_KEY, type HashKey } from './table/path-hash.ts';
 import { newRecord, statOf, Znode, type ZnodeRecord } from './table/znode.ts';
@@ -50,6 +51,7 @@ export class DataTree {
   private readonly owned = new OwnedZnodes();
   private readonly walks: TreeWalk[] = [];
   private readonly nameWalks = new Set<NameWalk>();
+  private readonly rowsNearSequenceEnd = new Set<number>();
   /** Creates come in runs under one parent. The view stays valid until a znode is removed. */
   private lastParent: Znode | null = null;
   private dataSize = 0;
@@ -104,6 +106,11 @@ export class DataTree {
   /** Containers and TTL znodes, in order of creation. */
   *transientNodes(): IterableIterator<Znode> {
     for (const row of this.owned.transients) yield this.nodeAt(row);
+  }
+
+  /** The znodes that have used most of their sequence numbers, or all. */
+  nearSequenceEnd(): Znode[] {
+    return Array.from(this.rowsNearSequenceEnd, (row) => this.nodeAt(row));
   }
 
   /**
@@ -197,6 +204,7 @@ export class DataTree {
     for (const walk of this.walks) walk.created(row);
     this.dataSize += path.length + node.dataLength;
     this.owned.add(row, record.ephemeralOwner);
+    this.counted(row, record.cversion);
     for (const walk of this.nameWalks) walk.created(row);
     this.digest.contentChanged(node, data);
     return node;
@@ -208,7 +216,8 @@ export class DataTree {
       this.dataSize += size;
       this.owned.add(row, owner);
     };
-    return new BulkLoader({ table, digest, quotas, added, onDuplicate });
+    const counted = (row: number, cversion: number): void => this.counted(row, cversion);
+    return new BulkLoader({ table, digest, quotas, added, counted, onDuplicate });
   }
 
   aclLists(): Iterable<AclList> {
@@ -359,13 +368,19 @@ export class DataTree {
     // would not raise pzxid again, because the parent's cversion already counts it.
     parent.pzxid = Math.max(parent.pzxid, pzxid);
     parent.cversion = cversion;
+    this.counted(parent.row, cversion);
     this.digest.statChanged(parent);
+  }
+
+  private counted(row: number, cversion: number): void {
+    if (isNearSequenceEnd(cversion)) this.rowsNearSequenceEnd.add(row);
   }
 
   /** Unlinks a znode from the tree. Its values stay readable until its row is released. */
   private remove(node: Znode, updateOwnerIndex = true): void {
     for (const walk of this.nameWalks) walk.removing(node.row);
     this.lastParent = null;
+    if (this.rowsNearSequenceEnd.size > 0) this.rowsNearSequenceEnd.delete(node.row);
     this.table.remove(node.row);
     this.dataSize -= node.path.length + node.dataLength;
     this.digest.removed(node);

@@ -80,6 +80,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeWait(view),
     ...decodeSite(view),
     ...decodeTree(view),
+    ...decodeSequences(view),
     ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
     ...(tested === undefined ? {} : { keyTestedSids: decodeList(tested, decodeSid) }),
     ...(isEnsembleIdText(ensembleId) ? { ensembleId } : {}),
@@ -282,6 +283,12 @@ function decodeTree({ tree }: JsonObject): Pick<BrdsResponse, 'tree'> {
   return bytes && bytesMax
     ? { tree: { bytes, bytesMax, ...(copyBytesMax && { copyBytesMax }) } }
     : {};
+}
+
+function decodeSequences({ sequences }: JsonObject): Pick<BrdsResponse, 'sequences'> {
+  const { parents: count, numbersLeft: left } = fieldsOf(sequences);
+  const [parents, numbersLeft] = [integerOf(count), integerOf(left)];
+  return parents && numbersLeft !== null ? { sequences: { parents, numbersLeft } } : {};
 }
 
 function decodeSettings(

@@ -3,7 +3,9 @@
  * time for which the session is certain to stay alive; see lease.ts).
  */
 import { SESSION_TIMING } from '../../../core/session-timing.ts';
+import { SEQUENCE_END, SEQUENCE_REFUSAL } from '../../../core/tree/sequence-counter.ts';
 import type { Lock } from '../api.ts';
+import { badArguments } from '../arguments.ts';
 import type { Connection } from '../connection.ts';
 import { type CreatedInSession, deleteOwn } from '../create.ts';
 import { awaitBriefly, type Deadline, NO_DEADLINE, onAbort } from '../deadline.ts';
@@ -97,6 +99,8 @@ export class HeldLock implements Lock {
 
   /** Call when it is this contender's turn. Resolves to false if its znode is already lost. */
   async grant(deadline: Deadline): Promise<boolean> {
+    // ZooKeeper, and Picket up to 0.7.0, give this number to any number of contenders.
+    if (this.path.endsWith(`${SEQUENCE_END}`)) throw badArguments(SEQUENCE_REFUSAL, this.path);
     const { session } = this.#znode;
     const { lease } = session;
     while (!lease.isFresh) {

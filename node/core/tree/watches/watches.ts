@@ -9,6 +9,7 @@ import type { Zxid } from '../../zxid.ts';
 import type { AclList } from '../acl/acl.ts';
 import type { DataTree, TreeListener } from '../data-tree.ts';
 import { normalizeReadPath } from '../path.ts';
+import { SEQUENCE_END } from '../sequence-counter.ts';
 import type { Znode } from '../table/znode.ts';
 import type { TxnHeader } from '../txn.ts';
 import { WatchBudget, type WatchLimits } from './watch-budget.ts';
@@ -176,7 +177,8 @@ export class WatchTable implements TreeListener {
     for (const path of request.childWatches) {
       const node = tree.get(normalizeReadPath(path));
       if (node === undefined) watcher.deliver(WatchEventType.deleted, path, NO_ZXID, null);
-      else if (node.pzxid > relativeZxid) {
+      // At the counter's end, a create no longer raises pzxid, so one may have been missed.
+      else if (node.pzxid > relativeZxid || node.cversion === SEQUENCE_END) {
         watcher.deliver(WatchEventType.childrenChanged, path, NO_ZXID, node.acl);
       } else areAllSet = this.addChild(path, watcher) && areAllSet;
     }

@@ -27,6 +27,7 @@ import { openFilesMax } from '../../net/open-files.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import { type BoardsView, boardsView } from '../words/boards.ts';
 import { processEnvironment } from '../words/environment.ts';
+import { sequenceView } from './sequence-view.ts';
 import { metricsView } from './server-metrics.ts';
 import { listEphemerals, sessionsView, watchesByPath, watchesBySession } from './session-views.ts';
 import type {
@@ -163,6 +164,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
           bytesMax: config.treeBytesMax,
           copyBytesMax: defaultTreeBytes(config.memoryBytes),
         },
+        ...sequenceView(replica.tree, clients.log, performance.now()),
         ...(refusals.length === 0 ? {} : { refusals, refusedSids }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
         ...(keyTestedSids && { keyTestedSids }),

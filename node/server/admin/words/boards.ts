@@ -46,6 +46,12 @@ export interface BoardsView extends EnsembleView {
     /** The largest tree that this board's memory can copy. Absent up to version 0.6.0. */
     readonly copyBytesMax?: number;
   };
+  /** The znodes that are running out of sequence numbers; absent if none, and up to 0.7.0. */
+  readonly sequences?: {
+    readonly parents: number;
+    /** Of the parent that has the fewest. */
+    readonly numbersLeft: number;
+  };
   /** The servers that `refusals` is about. */
   readonly refusedSids?: readonly number[];
   /** Why this server's TLS or SASL handshakes with other servers fail; absent if none do. */

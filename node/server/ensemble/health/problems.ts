@@ -1,5 +1,6 @@
 /** The one list of an ensemble's problems, which `status`, `doctor` and the web UI show. */
 import { type Finding, rankFindings } from '../../../core/boards/finding.ts';
+import { limitProblems } from './limit-problems.ts';
 import { memberProblems } from './member-problems.ts';
 import type { Reports } from './reports.ts';
 import { serverProblems } from './server-problems.ts';
@@ -7,6 +8,6 @@ import { settingProblems } from './setting-problems.ts';
 
 /** A pure function. The most likely cause comes first. */
 export function findProblems(reports: Reports): Finding[] {
-  const checks = [memberProblems, serverProblems, settingProblems];
+  const checks = [memberProblems, serverProblems, limitProblems, settingProblems];
   return rankFindings(checks.flatMap((check) => [...check(reports)]));
 }

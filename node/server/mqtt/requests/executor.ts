@@ -195,6 +195,7 @@ function explain(error: unknown, { id }: Request): unknown {
     const message = 'the tree is full; delete znodes, or raise picket.tree.bytesMax';
     return new RequestError(error.code, message);
   }
+  if (error.cause instanceof Error) return new RequestError(error.code, error.cause.message);
   const isReceipt = error.code === ErrorCode.noAuth && error.path?.startsWith(RECEIPTS_PATH);
   const remedy = `create ${RECEIPTS_PATH} with the ACL world:anyone:r,ip:${SENDER_ADDRESS}:c`;
   const message = isReceipt

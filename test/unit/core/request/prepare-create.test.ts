@@ -15,12 +15,10 @@ function createAndGetPath(driver: TreeDriver, path: string, flags: number): stri
 }
 
 test('the suffix is formatted as Java formats %010d', () => {
-  assert.deepEqual([0, 7, 2147483647, -1, -2147483648].map(formatSequence), [
+  assert.deepEqual([0, 7, 2147483646].map(formatSequence), [
     '0000000000',
     '0000000007',
-    '2147483647',
-    '-000000001',
-    '-2147483648',
+    '2147483646',
   ]);
 });
 
@@ -108,7 +106,7 @@ test('pending containers can have children, but pending ephemerals cannot', () =
   assert.equal(errOf(driver.propose(create('/e/x'))), ErrorCode.noChildrenForEphemerals);
 });
 
-test('the create counter wraps the same way in the overlay and in the tree', () => {
+test('no sequence number repeats, in the overlay or in the tree', () => {
   for (const isPipelined of [false, true]) {
     const image = new TreeImage();
     for (const node of new TreeDriver().tree.all()) {
@@ -116,15 +114,19 @@ test('the create counter wraps the same way in the overlay and in the tree', () 
       image.addNode(record.path === '/' ? { ...record, cversion: 2147483646 } : record);
     }
     const driver = new TreeDriver(image.finish(1));
-    const results = [1, 2, 3].map(() => {
-      const txn = driver.propose(create('/n', CreateMode.persistentSequential));
+    const { persistent, persistentSequential, ephemeralSequential } = CreateMode;
+    const modes = [persistentSequential, persistentSequential, persistent, ephemeralSequential];
+    const results = modes.map((flags) => {
+      const txn = driver.propose(create('/n', flags));
       if (!isPipelined) driver.commit();
       return txn.type === OpCode.create2 ? [txn.path, txn.parentCversion] : errOf(txn);
     });
     assert.deepEqual(results, [
       ['/n2147483646', 2147483647],
-      ['/n2147483647', -2147483648],
-      ErrorCode.nodeExists,
+      ErrorCode.badArguments,
+      // As on ZooKeeper, whose replicas ignore a counter that has wrapped.
+      ['/n', -2147483648],
+      ErrorCode.badArguments,
     ]);
   }
 });
