@@ -1,9 +1,10 @@
 /** Builds and commits a multi. */
 
 import { OpCode } from '../../core/request/op-code.ts';
-import type { MultiOp } from '../../core/request/requests.ts';
+import type { MultiOp, SetDataRequest } from '../../core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
 import type { Stat as WireStat } from '../../core/tree/stat.ts';
+import type { TxnResult } from '../../core/tree/txn-result.ts';
 import { MultiError } from '../session/client-error.ts';
 import { createRequest } from '../session/create-request.ts';
 import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
@@ -114,18 +115,14 @@ export function checkChroot({ chroot }: Connection, lock: Pick<Lock, 'path'>): v
   );
 }
 
-/** Sends `ops` if the lock's znode exists. The last one must be a set, whose stat is the result. */
+/** Sends `ops` if the lock's znode exists. They must include a set, whose stat is the result. */
 export async function sendGuarded(
   client: ZooKeeperClient,
   { path }: Pick<Lock, 'path'>,
   ...ops: MultiOp[]
 ): Promise<WireStat> {
   try {
-    const stat = (await client.multi([{ type: OpCode.check, path, version: -1 }, ...ops])).at(
-      -1,
-    )?.stat;
-    if (stat) return stat;
-    throw new PicketError('ServerError', { outcome: 'unknown', detail: 'the reply has no stat' });
+    return lastStat(await client.multi([{ type: OpCode.check, path, version: -1 }, ...ops]));
   } catch (error) {
     if (!(error instanceof MultiError)) throw error;
     if (error.index === 0 && error.name === 'NoNode')
@@ -134,6 +131,29 @@ export async function sendGuarded(
     const detail = 'a guarded update also sets the znode that it creates; add "w" to its ACL';
     throw new PicketError('InvalidACL', { path: error.path, detail });
   }
+}
+
+/**
+ * Sets the data only if the znode has this version. In a request, -1 matches any, but a ZooKeeper
+ * leader can give a znode that version. Only then does the write result in version 0.
+ */
+export async function setIfVersion(
+  client: ZooKeeperClient,
+  set: SetDataRequest,
+  guard: Pick<Lock, 'path'> | undefined,
+): Promise<WireStat> {
+  const { path, data, version } = set;
+  const ops: MultiOp[] = version === -1 ? [set, { type: OpCode.check, path, version: 0 }] : [set];
+  if (guard) return await sendGuarded(client, guard, ...ops);
+  return version === -1
+    ? lastStat(await client.multi(ops))
+    : await client.setData(path, data, version);
+}
+
+function lastStat(results: readonly TxnResult[]): WireStat {
+  const stat = results.findLast((it) => it.stat)?.stat;
+  if (stat) return stat;
+  throw new PicketError('ServerError', { outcome: 'unknown', detail: 'the reply has no stat' });
 }
 
 function target(path: string, options: Versioned | undefined): { path: string; version: number } {

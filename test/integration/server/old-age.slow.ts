@@ -42,6 +42,7 @@ const ZNODES = {
   '/container/child': {},
   '/wrapping': { version: INT32_MAX - 2, aversion: INT32_MAX },
   '/returning': { version: -3, aversion: -2 },
+  '/any': { version: -1 },
   '/versions': {},
   ...Object.fromEntries(ENTRANCES.map((it) => [`/versions/${it}`, { version: INT32_MIN }])),
 };
@@ -142,6 +143,18 @@ describe('an ensemble near its limits', () => {
       );
     }
     await client.create('/ttl', '', { ttlMs: TTL_MAX_MS });
+  });
+
+  it('loses no update at version -1, which ZooKeeper can leave behind', async () => {
+    const clients = await Promise.all(SIDS.map(() => connect(hostPort(ensemble.server(1)))));
+    try {
+      await Promise.all(
+        clients.map((it) => it.node('/any').update((text) => `${Number(text) + 1}`)),
+      );
+      assert.equal((await client.get('/any', { sync: true }))?.text(), '3');
+    } finally {
+      await Promise.all(clients.map((it) => it.close()));
+    }
   });
 
   it('keeps one lock holder at the last sequence number, and refuses more contenders', async () => {

@@ -39,7 +39,7 @@ import type { PathQueue } from '../path-queue.ts';
 import { needsReaderCheck, ReaderCheck } from '../readers.ts';
 import { afterSync, readZnode } from '../reads.ts';
 import { decode, encode, isSameWrite, toStat, toWireAcl } from '../records.ts';
-import { checkChroot, sendGuarded } from '../transaction.ts';
+import { checkChroot, sendGuarded, setIfVersion } from '../transaction.ts';
 import type { Watches } from '../watches.ts';
 import { KNOCK, knockSize, type UpdateTurns } from './update-turns.ts';
 
@@ -204,7 +204,9 @@ export class CodecNode<T> implements TypedNode<T> {
         ]);
       const [latest] = await connection.read(path, deadline, read, session);
       if (latest?.mzxid !== old.stat.mzxid || latest.mtime !== old.stat.mtime) return null;
-      stat = await this.write(data, old.stat.version, deadline, undefined, options.guard);
+      const set = { type: OpCode.setData, path, data, version: old.stat.version };
+      const send = (client: ZooKeeperClient) => setIfVersion(client, set, options.guard);
+      stat = toStat(await connection.write(path, deadline, send));
     } catch (error) {
       // Do not retry after a lost reply. If the write succeeded, it would look like another
       // client's write, and the change would be applied twice.
@@ -248,13 +250,9 @@ export class CodecNode<T> implements TypedNode<T> {
     version: number,
     deadline: Deadline,
     readers?: AclList,
-    guard?: UpdateOptions['guard'],
   ): Promise<Stat> {
     const { path } = this;
-    const send = (client: ZooKeeperClient) =>
-      guard
-        ? sendGuarded(client, guard, { type: OpCode.setData, path, data, version })
-        : client.setData(path, data, version);
+    const send = (client: ZooKeeperClient) => client.setData(path, data, version);
     return toStat(await this.#connection.write(path, deadline, send, undefined, { readers }));
   }
 

@@ -41,7 +41,11 @@ export const RUNS: readonly Run[] = [
       bug(
         'update-ignores-the-version',
         ['update'],
-        ['recipes/typed-node', 'old.stat.version', '-1'],
+        [
+          'recipes/typed-node',
+          'setIfVersion(client, set, options.guard)',
+          'client.setData(path, data, -1)',
+        ],
         [
           'recipes/typed-node',
           'latest?.mzxid !== old.stat.mzxid || latest.mtime !== old.stat.mtime',
