@@ -16,7 +16,7 @@ import type { FindingSummary } from '../mqtt/envelope.ts';
 const CHECK_INTERVAL_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** Any other problem may be part of a start or an election, so two checks in a row must find it. */
-const LASTING: readonly FindingCode[] = ['certificate', 'backup', 'tree-full'];
+const LASTING: readonly FindingCode[] = ['certificate', 'limit', 'backup', 'tree-full'];
 
 export interface SelfCheckOptions {
   readonly find: () => Promise<readonly Finding[]>;

@@ -92,6 +92,7 @@ describe('an ensemble near its limits', () => {
     assert.match(text, /^warning certificate: /m);
     assert.doesNotMatch(await fourLetter(ensemble.server(1).clientPort, 'brds'), /old-lock/);
     assert.match(ensemble.log(1, 1000), /parent \/old-lock has 3 sequence numbers left/);
+    assert.match(ensemble.log(1, 1000), /"code":"limit".*needs attention: /);
   });
 
   it('takes a negative version at every entrance', async () => {

@@ -15,6 +15,7 @@ const CAVEATS: Readonly<Partial<Record<FindingCode, string>>> = {
   'mqtt-retained': 'The MQTT bridge needs attention.',
   certificate: 'A certificate needs renewal.',
   'tree-full': "The tree's size needs attention.",
+  limit: 'A counter is near its end.',
   'settings-differ': "The servers' settings differ.",
 };
 
