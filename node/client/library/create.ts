@@ -1,10 +1,15 @@
 /** Creates znodes and their ancestors, and finds the outcome of a create whose reply was lost. */
 
 import type { CreatedNode } from '../../common/jute/reply-decoder.ts';
+import { ErrorCode } from '../../core/request/error-code.ts';
+import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode, isEphemeralMode, isSequentialMode } from '../../core/request/requests.ts';
+import { SessionId } from '../../core/session-id.ts';
 import { type AclList, Perms } from '../../core/tree/acl/acl.ts';
 import { childPath, nameOf, parentOf } from '../../core/tree/path.ts';
+import { MultiError, ZooKeeperError } from '../session/client-error.ts';
 import { formatHostPort } from '../session/connect-string.ts';
+import { createRequest } from '../session/create-request.ts';
 import { delay } from '../session/environment.ts';
 import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
 import type { Created } from './api.ts';
@@ -12,7 +17,7 @@ import { badArguments } from './arguments.ts';
 import { Connection } from './connection.ts';
 import { type Deadline, NO_DEADLINE } from './deadline.ts';
 import { isError, PicketError, withOutcome } from './errors.ts';
-import { type ParentPolicy, plainParents } from './parents.ts';
+import { type Parent, type ParentPolicy, plainParents } from './parents.ts';
 import { nullIfMissing, readChildren } from './reads.ts';
 import { toStat } from './records.ts';
 import type { Session } from './session.ts';
@@ -42,6 +47,11 @@ export interface CreatedInSession extends Created {
   readonly session: Session;
 }
 
+interface Ancestor extends Parent {
+  readonly path: string;
+  readonly acl: AclList;
+}
+
 export async function createZnode(
   connection: Connection,
   znode: NewZnode,
@@ -55,6 +65,10 @@ export async function createZnode(
     : znode.path;
   checkInsideChroot(connection, path, znode.flags);
   const acl = znode.acl ?? (await inheritedAcl(connection, parent, deadline));
+  // A container that has never had a child is never deleted. So a missing container, and its
+  // missing ancestors, are created in one transaction with the znode.
+  const isAtomic = parents?.(parent, acl, undefined).flags === CreateMode.container;
+  let ancestors: Ancestor[] = [];
   for (;;) {
     if (znode.isContender) {
       // Deleting needs permission on the parent. The parent's ACL equals `acl` if `acl` was
@@ -63,11 +77,23 @@ export async function createZnode(
       checkGrantsDelete(parent, existing ?? acl);
     }
     try {
-      return await createOnce(connection, { ...znode, path, acl, isProtected }, deadline);
+      const complete = { ...znode, path, acl, isProtected };
+      const created = await createOnce(connection, complete, ancestors, deadline);
+      for (const ancestor of ancestors) ancestor.onCreated?.(ancestor.acl);
+      return created;
     } catch (error) {
-      if (parents === undefined || !isError(error, 'NoNode')) throw blameAncestor(error, parent);
+      const index = ancestors.findIndex((it) => isError(error) && error.path === it.path);
+      if (index !== -1 && isError(error, 'NodeExists')) {
+        ancestors = ancestors.slice(index + 1);
+        continue;
+      }
+      if (parents === undefined || !isError(error, 'NoNode'))
+        throw blameAncestor(error, parentOf(ancestors[index]?.path ?? path));
     }
-    await ensurePath(connection, parent, parents, acl, deadline);
+    const missing = parentOf(ancestors[0]?.path ?? path);
+    if (isAtomic && missing !== '/')
+      ancestors.unshift(await describeAncestor(connection, missing, parents, acl, deadline));
+    else await ensurePath(connection, missing, parents, acl, deadline);
   }
 }
 
@@ -165,6 +191,7 @@ function checkGrantsDelete(path: string, acl: AclList): void {
 async function createOnce(
   connection: Connection,
   znode: NewZnode & { readonly acl: AclList },
+  ancestors: readonly Ancestor[],
   deadline: Deadline,
 ): Promise<CreatedInSession> {
   const { path, data, flags, acl, ttlMs = 0, isProtected, isContender } = znode;
@@ -175,8 +202,9 @@ async function createOnce(
   const send = async (client: ZooKeeperClient, session: Session): Promise<CreatedInSession> => {
     sendingSession = session;
     const sentAtMs = client.env.nowMs();
-    const created = await (znode.send?.(client, acl) ??
-      client.create2(path, data, { flags, acl, ttlMs }));
+    const created = await (ancestors.length > 0
+      ? sendWithAncestors(client, znode, ancestors)
+      : (znode.send?.(client, acl) ?? client.create2(path, data, { flags, acl, ttlMs })));
     session.lease.confirmWrite(sentAtMs);
     return { path: created.path, stat: toStat(created.stat), session };
   };
@@ -187,7 +215,7 @@ async function createOnce(
         return await connection.write(path, deadline, send, session, {
           isRecoverable: isContender,
           isAlwaysResent: isFindable,
-          aclChanges: [{ path, acl }],
+          aclChanges: [...ancestors, { path, acl }],
         });
       } catch (error) {
         if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)
@@ -211,6 +239,28 @@ async function createOnce(
     }
     throw withOutcome(error, 'unknown');
   }
+}
+
+/** The last ancestor must be a container. */
+async function sendWithAncestors(
+  client: ZooKeeperClient,
+  { path, data, flags, acl }: NewZnode & { readonly acl: AclList },
+  ancestors: readonly Ancestor[],
+): Promise<CreatedNode> {
+  const ops = [
+    ...ancestors.map((it) => createRequest(OpCode.create, it.path, '', it)),
+    createRequest(OpCode.create, path, data, { flags, acl }),
+  ];
+  const results = await client.multi(ops).catch((error) => {
+    // The index of an operation would mean nothing to the caller.
+    throw error instanceof MultiError ? new ZooKeeperError(error.code, error.path) : error;
+  });
+  const [container, own] = results.slice(-2);
+  if (!container?.stat || !own?.path) throw new ZooKeeperError(ErrorCode.marshallingError);
+  // In a multi, only the container's result has a stat. It has the same zxids and times.
+  const ephemeralOwner = SessionId.fromBigInt(isEphemeralMode(flags) ? client.sessionId : 0n);
+  const counts = { cversion: 0, numChildren: 0, dataLength: data.length };
+  return { path: own.path, stat: { ...container.stat, ...counts, ephemeralOwner } };
 }
 
 /** Looks for the result of an unanswered create. */
@@ -244,20 +294,34 @@ async function ensurePath(
   znodeAcl: AclList,
   deadline: Deadline,
 ): Promise<void> {
-  const { flags, acl: chosen, onCreated } = parents(path, znodeAcl, connection.aclOrDefault());
-  if (path === '/') return await createChroot(connection, chosen, deadline, znodeAcl);
-  const acl = chosen ?? (await inheritedAcl(connection, parentOf(path), deadline, znodeAcl));
+  if (path === '/') {
+    const { acl } = parents(path, znodeAcl, connection.aclOrDefault());
+    return await createChroot(connection, acl, deadline, znodeAcl);
+  }
+  const { flags, acl } = await describeAncestor(connection, path, parents, znodeAcl, deadline);
   const send = (client: ZooKeeperClient) => client.create(path, '', { flags, acl });
   for (;;) {
     try {
       await connection.read(path, deadline, send, undefined, { aclChanges: [{ path, acl }] });
-      return onCreated?.(acl);
+      return;
     } catch (error) {
       if (isError(error, 'NodeExists')) return;
       if (!isError(error, 'NoNode')) throw blameAncestor(error, parentOf(path));
     }
     await ensurePath(connection, parentOf(path), parents, znodeAcl, deadline);
   }
+}
+
+async function describeAncestor(
+  connection: Connection,
+  path: string,
+  parents: ParentPolicy,
+  znodeAcl: AclList,
+  deadline: Deadline,
+): Promise<Ancestor> {
+  const parent = parents(path, znodeAcl, connection.aclOrDefault());
+  const acl = parent.acl ?? (await inheritedAcl(connection, parentOf(path), deadline, znodeAcl));
+  return { ...parent, path, acl };
 }
 
 /** Uses a second connection without a chroot, because the first cannot reach above its root. */

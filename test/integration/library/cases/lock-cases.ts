@@ -268,6 +268,7 @@ export const LOCK_CASES: Cases = {
 
   async 'probes with a write only if the leader does not confirm a sync'(bench) {
     const [holder, link] = await bench.openLinked({ sessionTimeoutMs: 12_000 });
+    await holder.create('/l');
     const lock = await holder.lock('/l');
     await eventually('two probes', () => link.count(OpCode.sync) >= 2);
     assert.ok(lock.isHeld);

@@ -4,9 +4,11 @@ import process from 'node:process';
 import type {
   Acl,
   Client,
+  Lock,
   RecipeOptions,
   RegisterOptions,
 } from '../../../../node/client/library/index.ts';
+import { isWrite, OpCode } from '../../../../node/core/request/op-code.ts';
 import { type Cases, eventually, fails } from './library-bench.ts';
 
 type Recipe = (zk: Client, parent: string, options?: RecipeOptions) => Promise<AsyncDisposable>;
@@ -46,6 +48,56 @@ export const PARENT_CASES: Cases = {
       await recipe[Symbol.asyncDispose]();
     }
     for (const [parent] of RECIPES) await awaitDeletion(zk, parent);
+  },
+
+  async 'leaves nothing behind if a call is aborted, or its client is gone, at any write'(bench) {
+    for (const [parent, start] of RECIPES) {
+      for (const isCutOff of [false, true]) {
+        // The semaphore has the most writes: four for its mutex, and two for its lease.
+        for (let writes = 1; writes <= 6; writes += 1) {
+          const [client, link] = await bench.openLinked();
+          const controller = new AbortController();
+          let left = writes;
+          link.interfere = ({ type }) => {
+            if (!isWrite(type) || --left !== 0) return undefined;
+            controller.abort();
+            if (isCutOff) setImmediate(() => link.restrictTo([]));
+            return isCutOff ? 'lose-reply' : undefined;
+          };
+          const options = { containerAncestors: true, signal: controller.signal };
+          const recipe = await start(client, `${parent}-${isCutOff}-${writes}/item`, options).catch(
+            (error) => assert.equal(error.code, 'Aborted'),
+          );
+          link.interfere = () => undefined;
+          if (recipe) await recipe[Symbol.asyncDispose]();
+          else if (isCutOff) await link.endSession();
+        }
+      }
+    }
+    await eventually('an empty tree', async () => (await bench.zk.children('/')).length === 0);
+  },
+
+  async 'leaves no parent behind if the znode itself is refused'({ zk }) {
+    const acl = [{ scheme: 'world', id: 'anyone', perms: 'rd' }];
+    for (const [parent, start] of RECIPES) {
+      await fails(start(zk, parent, { acl }), 'NoAuth', { index: undefined });
+      assert.deepEqual(await zk.children('/'), []);
+    }
+  },
+
+  async 'grants a lock whose parents others create too, or whose reply is lost'(bench) {
+    const { zk, open, openLinked } = bench;
+    const clients = await Promise.all([open(), open(), open()]);
+    const paths = ['/a/b/1', '/a/b/1', '/a/b/2', '/a/c/1'];
+    const check = async ({ path, token }: Lock) =>
+      assert.equal((await zk.stat(path))?.czxid, token);
+    await Promise.all(clients.flatMap((it) => paths.map((path) => it.lock(path, check))));
+    for (const mishap of ['lose-request', 'lose-reply'] as const) {
+      const [client, link] = await openLinked();
+      void link.once(OpCode.multi, mishap);
+      await client.lock(`/${mishap}`, check);
+      assert.deepEqual([await zk.contenders(`/${mishap}`), link.connectionCount], [[], 2]);
+    }
   },
 
   async "gives a recipe's ACL to its path and its ancestors, but shares a base path"({ zk, open }) {

@@ -27,6 +27,13 @@ export const DIFFERENCES: readonly Difference[] = [
     failure: /Missing expected rejection/,
     reason: 'The client learns the result on its next connection, so the call succeeds.',
   },
+  {
+    versions: ['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'],
+    test: 'probes with a write only if the leader does not confirm a sync',
+    failure: /true !== false/,
+    reason:
+      "The test takes any multi for a probe. One now creates the lock's parent and contender.",
+  },
   ...[
     'waits for the reply to a write, unless its caller has given up',
     'waits for a write that was sent while it probed',
