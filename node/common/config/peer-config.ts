@@ -118,6 +118,8 @@ export interface ContainerConfig {
   readonly maxPerMinute: number;
   /** Lifetime of a container that never had a child; 0 for no limit. */
   readonly neverUsedMs: number;
+  /** How long a container is kept after its last child was deleted. */
+  readonly emptyMs: number;
 }
 
 /** The host agent's sources of mains and UPS status, in addition to the kernel. */

@@ -1,7 +1,8 @@
 /**
  * Finds expired containers and TTL znodes, together called transient znodes. A container expires
- * when it has had children and is now empty. A TTL znode expires when it has no children and has
- * not been modified within its TTL. The leader scans periodically and proposes the deletions.
+ * when it has had children and has been empty for a while. A TTL znode expires when it has no
+ * children and has not been modified within its TTL. The leader scans periodically and proposes the
+ * deletions.
  */
 import type { Zxid } from '../zxid.ts';
 import type { DataTree } from './data-tree.ts';
@@ -11,6 +12,8 @@ import type { Znode } from './table/znode.ts';
 export interface TransientRules {
   /** A container that never had a child expires after this long; 0 means never. */
   readonly neverUsedMs: number;
+  /** A used container expires once it has been empty for this long. Default: 0. */
+  readonly emptyMs?: number;
 }
 
 /** Milliseconds since a transaction was applied. Never uses the wall clock, which can jump. */
@@ -47,6 +50,6 @@ function isExpired(node: Znode, ageOf: AgeOf, rules: TransientRules): boolean {
   const owner = node.ephemeralOwner;
   if (ownerKind(owner) === 'ttl') return ageOf(node.mzxid) > ttlOf(owner);
   // The stored cversion counts creates, so 0 means that the container was never used.
-  if (node.cversion > 0) return true;
+  if (node.cversion > 0) return ageOf(node.pzxid) >= (rules.emptyMs ?? 0);
   return rules.neverUsedMs > 0 && ageOf(node.czxid) > rules.neverUsedMs;
 }

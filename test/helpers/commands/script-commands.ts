@@ -27,7 +27,8 @@ export class ScriptFixture {
   private readonly options: { cwd: string; env: Record<string, string> };
 
   static async start(): Promise<ScriptFixture> {
-    const ensemble = await PicketEnsemble.start(1, { config: ['maxSessionTimeout=60000'] });
+    const config = ['maxSessionTimeout=60000', 'znode.container.checkIntervalMs=1000'];
+    const ensemble = await PicketEnsemble.start(1, { config });
     return new ScriptFixture(ensemble, await connect(ensemble.connectString));
   }
 

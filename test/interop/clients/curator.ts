@@ -13,9 +13,10 @@ import { tempDir } from '../../helpers/system/temp-dir.ts';
 const SOURCES_DIR = path.join(PROGRAMS_DIR, 'curator');
 const COMPILE_TIMEOUT_MS = 120_000;
 
-/** Server options for the programs. By default ZooKeeper reaps containers only once a minute. */
+/** Server options for the programs. By default, an empty container stays for up to a minute. */
 export const CURATOR_OPTIONS: EnsembleOptions = {
   clientAddresses: true,
+  config: ['znode.container.checkIntervalMs=500'],
   jvmFlags: ['-Dznode.container.checkIntervalMs=500', '-Dzookeeper.extendedTypesEnabled=true'],
 };
 

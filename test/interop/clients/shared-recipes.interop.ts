@@ -76,7 +76,7 @@ interopTest(
     fs.writeFileSync(path.join(dir, 'shared_recipes.py'), subclasses?.[0].text ?? '');
     const { ensemble, registryOf } = await startRegistries(1, {
       tickTimeMs: 2000,
-      config: WEB_UI_CONFIG,
+      config: [...WEB_UI_CONFIG, 'znode.container.checkIntervalMs=1000'],
     });
     t.after(() => ensemble.stop());
     const servers = ensemble.connectString;

@@ -237,7 +237,11 @@ export function readDataRules(settings: Settings): DataRules {
   return { extendedTypesEnabled, enforceQuota, fsyncWarningMs };
 }
 
-/** Cleanup of containers and TTL znodes. The default interval is far shorter than ZooKeeper's. */
+/**
+ * Cleanup of containers and TTL znodes. The default interval is far shorter than ZooKeeper's, so
+ * that TTL znodes expire promptly. An empty container is then kept as long as ZooKeeper keeps it on
+ * average, or each use of a free lock would create and delete its parent.
+ */
 export function readContainers(settings: Settings): PeerConfig['containers'] {
   const integer = (key: string, fallback: number, min: number): number =>
     settings.lenientInteger(`znode.container.${key}`, { fallback, min, max: INT_MAX });
@@ -245,5 +249,6 @@ export function readContainers(settings: Settings): PeerConfig['containers'] {
     checkIntervalMs: integer('checkIntervalMs', 1000, 1),
     maxPerMinute: integer('maxPerMinute', 10_000, 1),
     neverUsedMs: integer('maxNeverUsedIntervalMs', 0, 0),
+    emptyMs: settings.text('znode.container.checkIntervalMs') === undefined ? 30_000 : 0,
   };
 }

@@ -47,7 +47,11 @@ export async function startSite(kind: ServerKind, count = 3): Promise<Site> {
   const closeProxies = (): void => {
     for (const proxy of proxies.values()) proxy.close();
   };
-  const config = [`maxSessionTimeout=${SESSION_TIMEOUT_MS}`];
+  // With an explicit interval, the recipes' parents come and go during a trial.
+  const config = [
+    `maxSessionTimeout=${SESSION_TIMEOUT_MS}`,
+    'znode.container.checkIntervalMs=1000',
+  ];
   // A deposed leader must not find out by a timeout. With the shipped ones, suite.ts deposes none.
   const limits = hasShippedTimeouts ? {} : { syncLimit: 600, initLimit: 40 };
   const noHeartbeats = unlessShipped(
