@@ -1,6 +1,7 @@
 /**
  * Reads locks, elections and semaphores from the tree, and applies each recipe's rule for who holds
- * them. Long queues are read in steps, between which the tree may change.
+ * them. Only ephemeral znodes are contenders: a name such as `block-N` proves nothing. Long queues
+ * are read in steps, between which the tree may change.
  */
 import type { DataTree } from '../tree/data-tree.ts';
 import { childPath, nameOf, parentOf } from '../tree/path.ts';
@@ -192,7 +193,7 @@ export class LockReader {
     if (this.getIfReadable(path) === undefined) return [];
     return names.flatMap((name) => {
       const node = this.options.tree.get(childPath(path, name.name));
-      return node === undefined ? [] : { ...name, node };
+      return node?.isEphemeral ? { ...name, node } : [];
     });
   }
 
@@ -268,10 +269,12 @@ class Queue implements NameSink {
   string(name: string): void {
     const contender = parseContenderName(name);
     if (contender === null || !this.wanted.includes(contender.role)) return;
+    const { tree, isShown, contendersMax } = this.options;
+    const path = childPath(this.path, name);
+    if (!tree.get(path)?.isEphemeral) return;
     const { first } = this;
     const { sequence } = contender;
-    const { isShown, contendersMax } = this.options;
-    if (isShown?.(childPath(this.path, name)) ?? true) this.sequences.push(sequence);
+    if (isShown?.(path) ?? true) this.sequences.push(sequence);
     if (contender.role !== 'read') this.firstExclusive = Math.min(this.firstExclusive, sequence);
     this.roles.add(contender.role);
     this.layouts.add(contender.isKazoo);

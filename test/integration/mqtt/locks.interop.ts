@@ -1,6 +1,7 @@
 /** Lock topics and roles with real servers, Mosquitto, the library and kazoo. */
 import assert from 'node:assert/strict';
 import { connect } from '../../../node/client/library/index.ts';
+import { CreateMode } from '../../../node/core/request/requests.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { KAZOO_ENV } from '../../helpers/apache/versions.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
@@ -107,8 +108,8 @@ interopTest('lock topics are cleared by a restart without them', ['mosquitto'], 
   const { url } = await startTestMosquitto();
   const server = new BridgedServer();
   const client = await server.start(url, KEY);
-  for (const path of ['/locks', '/locks/pump', '/locks/pump/lock-0000000001'])
-    await client.create(path, 'board1');
+  for (const path of ['/locks', '/locks/pump']) await client.create(path, '');
+  await client.create('/locks/pump/lock-0000000001', 'board1', { flags: CreateMode.ephemeral });
   await awaitRetained(url, PUMP, /board1/);
   await server.start(url);
   await awaitRetained(url, PUMP, /^$/);

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { CreateMode } from '../../../../node/core/request/requests.ts';
 import { MixedEnsemble, type MixedPlan } from '../../../helpers/apache/mixed.ts';
 import {
   FAKE_SIGNALS_ONLY,
@@ -249,7 +250,8 @@ describe('Home Assistant', () => {
   step("shows the pump's board", async () => {
     const client = await connect(ensemble.server(1).clientPort);
     const contender = '/locks/pump/lock-0000000001';
-    for (const path of ['/locks', '/locks/pump', contender]) await client.create(path, 'board2');
+    for (const path of ['/locks', '/locks/pump']) await client.create(path, '');
+    await client.create(contender, 'board2', { flags: CreateMode.ephemeral });
     await home.awaitStates({ 'sensor.pump_board': 'board2' });
     await client.setData(contender, '10.0.0.2');
     await home.awaitStates({ 'sensor.pump_board': 'unnamed' });

@@ -130,6 +130,17 @@ class Fixture {
 }
 
 describe('a lock topic', () => {
+  test('ignores persistent znodes that are named like contenders', () => {
+    const it = new Fixture('/chain', '/pump', '/pool', '/pool/leases');
+    for (const prefix of ['/chain/block-', '/pump/unlock-', '/pool/leases/release-'])
+      it.write({ ...create(nameOf(prefix, 0)), data: bytes('data') });
+    it.lead();
+    assert.deepEqual(it.summary(), {});
+    it.contend('/pump/lock-', 1, 'board1');
+    it.write(create(nameOf('/pump/lock-', 2)));
+    assert.deepEqual(it.summary(), { '/pump': 'board1 1+0' });
+  });
+
   test('follows the holder, and is cleared when nobody contends', () => {
     const it = new Fixture('/pump');
     const token = it.contend('/pump/latch-', 1);

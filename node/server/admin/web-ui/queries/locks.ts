@@ -82,7 +82,7 @@ export class LockQuery {
       path,
       ...state,
       ctime: node.ctime,
-      ...(node.isEphemeral && { session: String(node.ephemeralOwner) }),
+      session: String(node.ephemeralOwner),
       ...(identifier !== undefined && { identifier }),
       ...(address !== undefined && { address }),
     };

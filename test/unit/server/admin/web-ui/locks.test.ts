@@ -91,6 +91,13 @@ test('ephemerals that only resemble contenders are no lock, and mixed layouts ar
   );
 });
 
+test('persistent znodes are no contenders, whatever their names', () => {
+  const { contend, list } = setUp('/lock', '/lock/block-0000000000', '/lock/lock-0000000002');
+  contend('/lock/lock-', 1, 'holder');
+  const [lock] = list().locks;
+  assert.deepEqual([lock?.count, lock?.contenders.map((it) => it.identifier)], [1, ['holder']]);
+});
+
 test('the list is bounded, and the filter finds the rest', () => {
   const paths = Array.from({ length: 201 }, (_, i) => `/Lock${1000 + i}`);
   const { contend, list } = setUp(...paths);
