@@ -12,6 +12,15 @@ export interface TurnZnode {
   readonly czxid: number;
   readonly version: number;
   readonly numChildren: number;
+  readonly dataLength: number;
+}
+
+/**
+ * Whether the znode at LEASE_PATH shows a lease, which may have expired. A lease never changes the
+ * data, so a first write that has added data is not one: up to 0.7.0, MQTT stored its id so.
+ */
+export function isLeased({ version, dataLength }: TurnZnode): boolean {
+  return version % 2 !== 0 && !(version === 1 && dataLength > 0);
 }
 
 /** An interrupted command leaves its marker or lease behind, so these expire if unchanged. */
@@ -21,11 +30,11 @@ export class TurnWatch {
   /** Call about once a second. */
   isTaken(nowMs: number, get: (path: string) => TurnZnode | undefined): boolean {
     const marker = get(MARKER_PATH)?.czxid;
-    const version = get(LEASE_PATH)?.version ?? 0;
-    const state = `${marker} ${version}`;
+    const lease = get(LEASE_PATH);
+    const state = `${marker} ${lease?.version}`;
     if (state !== this.seen.state) this.seen = { state, atMs: nowMs };
     if ((get(TURN_PATH)?.numChildren ?? 0) > 0) return true;
-    const isMarked = marker !== undefined || version % 2 !== 0;
+    const isMarked = marker !== undefined || (lease !== undefined && isLeased(lease));
     return isMarked && nowMs - this.seen.atMs <= MARKER_TIMEOUT_MS;
   }
 }

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { after, before, test } from 'node:test';
 import { type Client, connect } from '../../../node/client/library/index.ts';
 import { MARKER_PATH, TURN_PATH } from '../../../node/core/boards/restart-turn.ts';
+import { BRIDGE_ID_PATH, newBridgeIdData } from '../../../node/server/mqtt/bridge-id.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { VersionLease } from '../../../node/tools/cli/restart/version-lease.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
@@ -42,6 +43,17 @@ test('one or two voters restart only with --force', async () => {
   assert.equal(systemOf(b).calls.at(-1), 'restart picket.service picket-host.service');
   await c.succeeds(join);
   client = await connect(boards.map((it) => `127.0.0.1:${it.clientPort}`).join());
+});
+
+test("an older MQTT bridge's id is not taken for another board's turn", async () => {
+  await client.set(BRIDGE_ID_PATH, newBridgeIdData(), { version: 0 });
+  await b.succeeds('restart --wait 35s', /is serving/);
+  const lease = new VersionLease(client, Infinity);
+  assert.ok(await lease.take());
+  // The commands of 0.7.0 respect any odd version.
+  assert.equal((await client.stat(BRIDGE_ID_PATH))?.version, 3);
+  assert.ok(await new VersionLease(client, Infinity).isHeldByOther());
+  await lease.release();
 });
 
 test('commands on all boards take turns, and a client keeps its lock', async () => {

@@ -1,11 +1,11 @@
 /**
  * A lease that adds nothing to the tree, so that any leader grants it when the tree is full. It is
- * held while the version of /zookeeper is odd. Its holder keeps raising the version by two, and
- * anyone may end a lease whose version stands still.
+ * held while the version of /zookeeper is odd (see `isLeased`). Its holder keeps raising the
+ * version by two, and anyone may end a lease whose version stands still.
  */
 
 import { type Client, isError, type Transaction } from '../../../client/library/index.ts';
-import { LEASE_PATH } from '../../../core/boards/restart-turn.ts';
+import { isLeased, LEASE_PATH } from '../../../core/boards/restart-turn.ts';
 import { invariant } from '../../../core/invariant.ts';
 
 const RENEWAL_INTERVAL_MS = 10_000;
@@ -35,7 +35,7 @@ export class VersionLease {
     const { version } = znode.stat;
     if (this.seen?.version !== version)
       this.seen = { version, data: znode.data, atMs: performance.now() };
-    if (version % 2 === 0) return false;
+    if (!isLeased(znode.stat)) return false;
     if (performance.now() - this.seen.atMs <= this.timeoutMs) return true;
     await this.advance(1);
     return false;
@@ -45,7 +45,7 @@ export class VersionLease {
   async take(): Promise<boolean> {
     try {
       if (await this.isHeldByOther()) return false;
-      await this.advance(1);
+      await this.advance((this.seen?.version ?? 0) % 2 === 0 ? 1 : 2);
     } catch (error) {
       if (isError(error, 'BadVersion')) return false;
       throw error;
