@@ -59,6 +59,8 @@ export class ServerConnection implements MonitoredConnection {
   receivedAtMs = 0;
   /** When this process last resumed sending after a pause of more than two ping intervals. */
   resumedAtMs = Number.NEGATIVE_INFINITY;
+  /** The request for a new session has timed out. The server may have committed that session. */
+  hasLostNewSession = false;
   private readonly socket: Transport;
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);
   private readonly events: ConnectionEvents;
@@ -68,6 +70,7 @@ export class ServerConnection implements MonitoredConnection {
   private readonly env: Environment;
   private cancelTimer: Cancel;
   private isEnded = false;
+  private hasSentHandshake = false;
   private readTimeoutMs = 0;
   private pingIntervalMs = 0;
   private sentAtMs = 0;
@@ -101,6 +104,7 @@ export class ServerConnection implements MonitoredConnection {
     });
     this.socket.on('close', () => this.onClose());
     this.cancelTimer = env.after(connectTimeoutMs, () => {
+      this.hasLostNewSession = this.hasSentHandshake && handshake.session.isNone;
       const silence = new Error(`${this.server} did not answer within ${connectTimeoutMs} ms`);
       this.end(explainPendingLookup(host.host) ?? silence);
     });
@@ -142,6 +146,7 @@ export class ServerConnection implements MonitoredConnection {
 
   private sendHandshake(handshake: ConnectRequest): void {
     if (this.isEnded) return;
+    this.hasSentHandshake = true;
     if (!handshake.session.isNone) this.phase = 'resuming';
     this.sentAtMs = this.env.nowMs();
     this.awaitingSinceMs = this.sentAtMs;

@@ -33,6 +33,7 @@ import { InterruptedWrites, type SentCall } from './interrupted-writes.ts';
 import { LoginRefusals } from './login-refusals.ts';
 import { MemberWatch } from './member-watch.ts';
 import { isReadWrite, ReadWriteSearch } from './read-write-search.ts';
+import { CONNECT_DELAY_MS_MAX, RetryDelay } from './retry-delay.ts';
 import { type ConnectionEvents, ServerConnection } from './server-connection.ts';
 import type { ServerList } from './server-list.ts';
 import type { Dial } from './transport.ts';
@@ -157,6 +158,9 @@ export class ZooKeeperSession {
   private authsInFlight: Authentication[] = [];
   /** The servers whose last attempt failed because of TLS. */
   private readonly tlsFailures = new Map<string, TlsError>();
+  /** The servers whose last attempt has cost them a TLS handshake or a session, in vain. */
+  private readonly costlyServers = new Set<string>();
+  private readonly costlyRetry = new RetryDelay(CONNECT_DELAY_MS_MAX);
   /** The server of the last handshake. */
   private lastHost: HostPort | undefined;
   /** The server of the next attempt has just shown that it is not read-only. */
@@ -365,7 +369,10 @@ export class ZooKeeperSession {
     const { hosts, pingsPerTimeout } = this.options;
     const knownServerCount = Math.min(this.rotation.hosts.length, LEARNED_ATTEMPTS_MAX);
     const attempts = Math.max(ATTEMPTS_MIN, hosts.length, knownServerCount);
-    this.cancelDial = this.env.after(Math.max(delayMs, graceMs + 1), () => {
+    const isCostly = delayMs > 0 && this.costlyServers.has(formatHostPort(host));
+    const roundMs = isCostly ? this.costlyRetry.nextMs(this.env.nowMs()) : 0;
+    const pauseMs = Math.max(delayMs, Math.ceil(roundMs / this.rotation.hosts.length));
+    this.cancelDial = this.env.after(Math.max(pauseMs, graceMs + 1), () => {
       const connection: ServerConnection = new ServerConnection(
         this.options.dial,
         host,
@@ -432,6 +439,7 @@ export class ZooKeeperSession {
     this.cancelExpiry?.();
     this.failure = undefined;
     this.refusals = undefined;
+    this.costlyServers.clear();
     this.lastHost = host;
     this.id = response.session;
     if (response.readOnly) this.readWriteSearch.start();
@@ -536,6 +544,10 @@ export class ZooKeeperSession {
     this.currentState = 'CONNECTING';
     if (wasConnected && this.env.nowMs() - this.connectedAtMs >= STABLE_MS) this.rotation.reset();
     this.authsInFlight = [];
+    // Backoff must not cost the client its session.
+    if (!this.hasRealSession && (reason instanceof TlsError || connection.hasLostNewSession))
+      this.costlyServers.add(connection.server);
+    else this.costlyServers.delete(connection.server);
     if (this.canReplay && this.closing === undefined) this.keepWrites();
     this.failInFlight(ErrorCode.connectionLoss);
     if (this.closing === undefined || this.onConnectedForClose !== undefined) this.dial();

@@ -11,6 +11,7 @@ import { ErrorCode } from '../../../core/request/error-code.ts';
 import { childPath, nameOf, parentOf } from '../../../core/tree/path.ts';
 import { hasCode } from '../../session/client-error.ts';
 import type { Environment } from '../../session/environment.ts';
+import { RetryDelay } from '../../session/retry-delay.ts';
 import type { ZooKeeperClient } from '../../session/zookeeper-client.ts';
 import type { Cache, CacheChange, Stream, StreamOptions, WatchEvent, Znode } from '../api.ts';
 import { checkOptions, checkPath, STREAM_RULES } from '../arguments.ts';
@@ -25,7 +26,6 @@ import type { Watches } from '../watches.ts';
 const READS_MAX = 256;
 /** Changes are applied after this many rounds of reads, even if the subtree keeps changing. */
 const STAGED_ROUNDS_MAX = 8;
-const RETRY_MS = 1_000;
 
 export class SubtreeCache implements Cache {
   readonly #watches: Watches;
@@ -40,6 +40,7 @@ export class SubtreeCache implements Cache {
   private readonly walked = new Set<string>();
   private readonly listeners = new Set<(change: CacheChange) => void>();
   private readonly streams = new Set<{ end(): void }>();
+  private readonly retryDelay = new RetryDelay();
   private readonly loaded: Promise<void>;
   /** Settles `loaded`; undefined afterwards. */
   private loading: { resolve(): void; reject(error: unknown): void } | undefined;
@@ -179,7 +180,8 @@ export class SubtreeCache implements Cache {
       this.unsubscribe = this.subscribe();
       unsubscribe();
     };
-    this.cancelRetry = connection.env.after(RETRY_MS, retry, 'background');
+    const delayMs = this.retryDelay.nextMs(connection.env.nowMs());
+    this.cancelRetry = connection.env.after(delayMs, retry, 'background');
   }
 
   private markOutdated(path: string, isWalk: boolean): void {
@@ -210,6 +212,7 @@ export class SubtreeCache implements Cache {
       rounds = 0;
       this.applyStaged();
       this.walked.clear();
+      this.retryDelay.reset();
       this.loading?.resolve();
       this.loading = undefined;
     }

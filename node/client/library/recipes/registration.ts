@@ -11,6 +11,7 @@ import { CreateMode } from '../../../core/request/requests.ts';
 import type { AclList } from '../../../core/tree/acl/acl.ts';
 import { nameOf, parentOf } from '../../../core/tree/path.ts';
 import { createRequest } from '../../session/create-request.ts';
+import { RetryDelay } from '../../session/retry-delay.ts';
 import type { ZooKeeperClient } from '../../session/zookeeper-client.ts';
 import type { AclOptions, CallOptions, Registration } from '../api.ts';
 import { CALL_RULES, checkOptions } from '../arguments.ts';
@@ -23,7 +24,6 @@ import { afterSync, nullIfMissing } from '../reads.ts';
 import type { Session } from '../session.ts';
 import type { Watches } from '../watches.ts';
 
-const RETRY_MS = 1_000;
 /** A client's registrations by path. Two for the same path would both claim the znode. */
 const registrations = new WeakMap<Connection, Map<string, Predecessor>>();
 
@@ -47,6 +47,8 @@ export class EphemeralRegistration<T> implements Registration<T> {
   /** The sessions in which this registration may have created its znode. */
   private readonly owners = new Set<string | null>();
   private readonly closed = new AbortController();
+  /** A refused create is a transaction too. */
+  private readonly retryDelay = new RetryDelay();
   private data: Uint8Array;
   private storedData: Uint8Array | undefined;
   /** The czxid of the znode that was at the path before this registration. */
@@ -167,7 +169,11 @@ export class EphemeralRegistration<T> implements Registration<T> {
     this.enqueue(() => this.claim({ ...NO_DEADLINE, signal }, false)).catch((error) => {
       if (signal.aborted || this.#connection.state === 'closed') return;
       this.#connection.report(error);
-      this.cancelRetry = this.#connection.env.after(RETRY_MS, () => this.restore(), 'background');
+      const { env } = this.#connection;
+      const delayMs = this.retryDelay.nextMs(env.nowMs());
+      // Several restores may have been queued, and each would start a series of retries.
+      this.cancelRetry?.();
+      this.cancelRetry = env.after(delayMs, () => this.restore(), 'background');
     });
   }
 
@@ -175,7 +181,9 @@ export class EphemeralRegistration<T> implements Registration<T> {
   private async claim(deadline: Deadline, isFirst: boolean): Promise<boolean> {
     for (;;) {
       try {
-        return await this.claimOnce(deadline, isFirst);
+        const isOwner = await this.claimOnce(deadline, isFirst);
+        this.retryDelay.reset();
+        return isOwner;
       } catch (error) {
         const isInterrupted = isError(error, 'ConnectionLoss', 'SessionExpired');
         const isRace = isError(error, 'NodeExists', 'NoNode', 'BadVersion');

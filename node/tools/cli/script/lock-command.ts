@@ -3,6 +3,7 @@
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, type Contender, isError, type Lock } from '../../../client/library/index.ts';
+import { CONNECT_DELAY_MS_MAX, RetryDelay } from '../../../client/session/retry-delay.ts';
 import type { TreeOptions } from '../../../server/net/local/process-tree.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../../management/command/command-error.ts';
@@ -13,9 +14,9 @@ import { openSession, withSession } from '../../management/connection/session.ts
 import { type GuardResult, runGuarded } from './guarded-process.ts';
 import { printJson, printRows } from './output.ts';
 import { notFoundHint } from './program-lookup.ts';
+import { RejoinDelay } from './rejoin-delay.ts';
 import { exitCodeOf, Signals } from './signals.ts';
 
-const TLS_RETRY_MS = 1000;
 /** Connecting and taking a free lock each take time, however little remains of `--wait`. */
 const STEP_MS_MIN = 1000;
 
@@ -43,9 +44,6 @@ export interface ElectOptions extends ContenderOptions {
   readonly json: boolean;
 }
 
-/** Each election costs writes, so a command that keeps exiting is restarted with a backoff. */
-const RESTART_MS_MIN = 1000;
-const RESTART_MS_MAX = 30_000;
 const CANNOT_RUN: readonly number[] = [ExitCode.commandNotExecutable, ExitCode.commandNotFound];
 
 export function runLock(
@@ -92,7 +90,8 @@ export function runElect(
   return contend('elect', path, command, options, async ({ client, signals, run }) => {
     const signal = signals.interrupted;
     const leadOptions = { id: options.id, containerAncestors: options.containerAncestors, signal };
-    for (let restartMs = RESTART_MS_MIN; ; ) {
+    const rejoin = new RejoinDelay();
+    for (;;) {
       let startedMs = 0;
       const { exitCode, isLost, releaseError } = await hold(
         (work) => client.lead(path, leadOptions, work),
@@ -105,12 +104,13 @@ export function runElect(
       if (signals.stopSignal !== undefined) return isLost ? ExitCode.lockLost : exitCode;
       if (!isLost && CANNOT_RUN.includes(exitCode)) return exitCode;
       if (releaseError !== undefined) throw releaseError;
-      if (isLost) continue;
-      if (performance.now() - startedMs > RESTART_MS_MAX) restartMs = RESTART_MS_MIN;
-      const next = `rejoining the election in ${restartMs / 1000} s`;
-      notify('elect', `the command exited with code ${exitCode}; ${next}`);
-      await delay(restartMs, undefined, { signal });
-      restartMs = Math.min(2 * restartMs, RESTART_MS_MAX);
+      const delayMs = rejoin.nextMs(startedMs, performance.now(), isLost);
+      if (delayMs === 0) continue;
+      const cause = isLost
+        ? 'another term ended early'
+        : `the command exited with code ${exitCode}`;
+      notify('elect', `${cause}; rejoining the election in ${delayMs / 1000} s`);
+      await delay(delayMs, undefined, { signal });
     }
   });
 }
@@ -206,6 +206,7 @@ async function connectContender(
   signal: AbortSignal,
 ): Promise<Client> {
   const timeout = options.connectMs ?? options.sessionTimeout;
+  const tlsRetry = new RetryDelay(CONNECT_DELAY_MS_MAX);
   for (let isFirst = true; ; isFirst = false) {
     try {
       return await openSession(name, path, { ...options, timeout }, signal);
@@ -216,7 +217,8 @@ async function connectContender(
       const isTls = isError(error, 'TlsFailed');
       if (name === 'lock' || !(isUnreachable || isTls)) throw error;
       if (isFirst) notify(name, `still trying: ${error.message}`);
-      if (isTls) await delay(TLS_RETRY_MS, undefined, { signal }).catch(() => undefined);
+      if (!isTls) continue;
+      await delay(tlsRetry.nextMs(performance.now()), undefined, { signal }).catch(() => undefined);
     }
   }
 }
