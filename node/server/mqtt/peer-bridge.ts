@@ -68,7 +68,8 @@ export function treeSource(tree: () => DataTree): TreeSource {
 
 /** Stores a new bridge id if the tree has none. `leader` is null unless this server leads. */
 export function assignBridgeId(leader: LeaderService | null): void {
-  leader?.setDataIfEmpty(BRIDGE_ID_PATH, newBridgeIdData());
+  // The parity of this znode's version is the lease of `picket restart`, and must not change.
+  leader?.setDataIfEmpty(BRIDGE_ID_PATH, newBridgeIdData(), 2);
 }
 
 /** Blocks the event loop, so for speed it visits only selected znodes and builds no paths. */

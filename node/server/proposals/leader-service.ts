@@ -158,13 +158,15 @@ export class LeaderService implements Upstream {
     this.cancelScan?.();
   }
 
-  /** Sets the data of an empty znode. This is an internal write that bypasses ACLs. */
-  setDataIfEmpty(path: string, data: Uint8Array): void {
+  /** Sets an empty znode's data and raises its version by `steps`. This write bypasses ACLs. */
+  setDataIfEmpty(path: string, data: Uint8Array, steps: 1 | 2 = 1): void {
     // Deferred, because the next zxid is not known while the caller is inside `PeerRuntime.step`.
     this.options.clock.afterIteration(() => {
       const node = this.options.replica.tree.get(path);
       if (node === undefined || (node.data?.length ?? 0) > 0) return;
-      const request: WriteRequest = { type: OpCode.setData, path, data, version: node.version };
+      const set = { type: OpCode.setData, path, data, version: node.version } as const;
+      const request: WriteRequest =
+        steps === 1 ? set : { type: OpCode.multi, ops: [set, { ...set, version: -1 }] };
       this.proposeRequest(NO_SESSION, NO_CXID, request, SUPER_USER, UNCHECKED);
     });
   }
