@@ -117,6 +117,7 @@ describe('defaults', () => {
       checkIntervalMs: 1000,
       maxPerMinute: 10_000,
       neverUsedMs: 0,
+      emptyMs: 30_000,
     });
     assert.equal(config.extendedTypesEnabled, true);
     assert.deepEqual(
