@@ -222,6 +222,11 @@ export const SUITES = {
     steps: [`${INSTALL} boards qemu`, 'provisioning/arm/main'],
     minutes: 25,
   },
+  'device-trees': {
+    about: "the fault policy on every device tree of Debian's arm64 and armhf kernels; apt",
+    steps: ['--long device-trees/fault-policy'],
+    minutes: 5,
+  },
   containers: {
     about: 'the container image and its Compose files under podman; root',
     steps: [`${INSTALL} podman zookeeper packaging`, '--long packaging/containers/podman'],

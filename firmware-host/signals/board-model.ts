@@ -13,7 +13,7 @@ export interface BoardModel {
   /** Any Raspberry Pi, listed or not. */
   readonly isPi: boolean;
   /** `portable` is a laptop, tablet or phone. Most PCs, and containers, have no device tree. */
-  readonly deviceTree: 'none' | 'portable' | 'stationary';
+  readonly deviceTree: 'none' | 'unnamed' | 'virtual' | 'portable' | 'stationary';
   /** The signals that this model cannot measure, each with the reason. */
   readonly unsupportedSignals: ReadonlyMap<SignalName, string>;
 }
@@ -40,6 +40,10 @@ export const KNOWN_MODELS: readonly BoardModel[] = MODELS.map(([, known]) => kno
 
 /** The values of the device tree's `chassis-type` for machines that people carry. */
 const PORTABLE = /^(?:laptop|convertible|tablet|handset|watch)/;
+/** Many device trees have no `chassis-type`. Facebook's servers and WD's My Book are no laptops. */
+const PORTABLE_MODEL = /(?<!face|my ?)book|laptop|tablet|thinkpad|yoga|surface/i;
+/** Such as QEMU's `linux,dummy-virt` and `riscv-virtio,qemu`, Xen's guests, and Arm's simulators. */
+const VIRTUAL_MODEL = /\bvirt(?:ual|\b)|qemu|^xenvm|\bfvp\b|^rtsm|^foundation-v8|simulator/i;
 
 /** `text` is the board's model string, or null if it has none. */
 export function parseBoardModel(text: string | null, chassis: string | null = null): BoardModel {
@@ -48,7 +52,10 @@ export function parseBoardModel(text: string | null, chassis: string | null = nu
   if (known !== undefined) return known[1];
   const unlisted = { ...model(name), isKnown: false, isPi: name.startsWith('Raspberry Pi ') };
   if (name === '') return { ...unlisted, name: 'unknown board', deviceTree: 'none' };
-  return PORTABLE.test(chassis ?? '') ? { ...unlisted, deviceTree: 'portable' } : unlisted;
+  if (unlisted.isPi) return unlisted;
+  if (VIRTUAL_MODEL.test(name)) return { ...unlisted, deviceTree: 'virtual' };
+  const isPortable = chassis === null ? PORTABLE_MODEL.test(name) : PORTABLE.test(chassis);
+  return isPortable ? { ...unlisted, deviceTree: 'portable' } : unlisted;
 }
 
 /** The first path is a link to the second. Both are tried: some containers lack the link. */
@@ -60,6 +67,9 @@ export async function readBoardModel(root: string): Promise<BoardModel> {
     const text = await readText(path.join(root, tree, 'model'));
     if (text !== null)
       return parseBoardModel(text, await readText(path.join(root, tree, 'chassis-type')));
+    // Most hypervisors write such a tree.
+    if ((await readText(path.join(root, tree, 'compatible'))) !== null)
+      return { ...parseBoardModel(null), deviceTree: 'unnamed' };
   }
   return parseBoardModel(null);
 }

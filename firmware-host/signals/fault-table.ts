@@ -221,11 +221,11 @@ export interface PolicyOptions {
 export const DEFAULT_ORIGIN = 'default';
 
 /** Why this machine does not count as a board; null if it does. */
-export function whyNotBoard({ model, trips }: PolicyOptions): string | null {
-  if (model.isPi) return null;
+export function whyNotBoard({ model }: PolicyOptions): string | null {
   if (model.deviceTree === 'none') return 'this machine has no device tree';
-  if (model.deviceTree === 'portable') return 'this machine is a portable computer';
-  return trips.critical === undefined ? 'the kernel reports no critical trip' : null;
+  if (model.deviceTree === 'unnamed') return "this machine's device tree names no model";
+  if (model.deviceTree === 'virtual') return 'this is a virtual machine';
+  return model.deviceTree === 'portable' ? 'this machine is a portable computer' : null;
 }
 
 /** Why no rule triggers an action; null if the policy is on. */
@@ -243,6 +243,11 @@ export function isUnconfirmedSupply(options: PolicyOptions, signal: SignalName):
   return (signal === 'battery' || signal === 'mains') && !configuredSupplies.includes(signal);
 }
 
+/** Whether nothing shows which temperature is too high for this board. */
+export function lacksHeatLimits({ model, rules, trips }: PolicyOptions): boolean {
+  return trips.critical === undefined && !model.isPi && rules.mode !== 'act';
+}
+
 /** Returns the rules that apply to a board, with each signal's milder rules first. */
 export function buildFaultTable(options: PolicyOptions): FaultRow[] {
   const isOn = whyOnlyLogged(options) === null;
@@ -252,7 +257,9 @@ export function buildFaultTable(options: PolicyOptions): FaultRow[] {
     const configuredAction = options.rules.maxActions.get(signal) ?? 'halt';
     const resolved = resolveLimit(rule, options);
     if (configuredAction === 'off' || resolved === undefined) continue;
-    const mayAct = isOn && !isUnconfirmedSupply(options, signal);
+    const isUncertain =
+      signal === 'heat' ? lacksHeatLimits(options) : isUnconfirmedSupply(options, signal);
+    const mayAct = isOn && !isUncertain;
     const action = mayAct ? milderAction(rule.action, configuredAction) : 'observe';
     // A downgraded rule is redundant if an earlier rule for this signal has the same action.
     if (rows.some((it) => it.signal === signal && it.action === action && action !== rule.action))

@@ -14,6 +14,8 @@ export interface Trip {
 export interface Trips {
   /** The highest trip at which the kernel throttles. Lower ones may only start a governor. */
   readonly passive?: Trip | undefined;
+  /** The highest trip of another type that throttles, as on Samsung's processors. */
+  readonly throttling?: Trip | undefined;
   /** The temperature at which the kernel shuts the board down. */
   readonly critical?: Trip | undefined;
 }
@@ -36,6 +38,7 @@ export const DEFAULT_HOT_CELSIUS = 95;
 
 const PI_THROTTLES = { limit: 80, origin: "where a Raspberry Pi's firmware starts to throttle" };
 const PI_HOLDS = { limit: 85, origin: "where a Raspberry Pi's firmware throttles fully" };
+const WARM = { limit: PI_THROTTLES.limit, origin: 'the minimum, as on a Raspberry Pi' };
 /** How far a throttled processor may overshoot. */
 const OVERSHOOT_CELSIUS = 3;
 const ABOVE_FIRMWARE = shift(PI_HOLDS, OVERSHOOT_CELSIUS, 'what firmware throttling may hold');
@@ -47,23 +50,27 @@ export function deriveHeatLimits(
   configured: ResolvedLimit | undefined,
 ): HeatLimits {
   const belowCritical = (celsius: number) => fromTrip(trips, 'critical', -celsius);
-  const abovePassive = capped(fromTrip(trips, 'passive', OVERSHOOT_CELSIUS), belowCritical(1));
+  const above = (kind: keyof Trips) =>
+    capped(fromTrip(trips, kind, OVERSHOOT_CELSIUS), belowCritical(1));
+  const [abovePassive, aboveThrottling] = [above('passive'), above('throttling')];
   // Without a passive trip, this may be a Raspberry Pi in a container that hides its model.
   const mayBePi =
     abovePassive === undefined && (trips.critical?.celsius ?? 0) > ABOVE_FIRMWARE.limit;
   const floor = model.isPi || mayBePi ? ABOVE_FIRMWARE : abovePassive;
   const [nearCritical, nearerCritical] = [belowCritical(10), belowCritical(5)];
-  const halt = nearerCritical && highest(nearerCritical, floor);
+  const halt = nearerCritical && highest(nearerCritical, floor, aboveThrottling);
   const aboveConfigured = configured && shift(configured, 5, configured.origin);
   if (model.isPi)
     return { degrade: configured ?? PI_THROTTLES, askToHalt: aboveConfigured ?? PI_HOLDS, halt };
   const fallback = { limit: DEFAULT_HOT_CELSIUS, origin: 'the default without trip points' };
-  const degrade = configured ?? abovePassive ?? belowCritical(25) ?? fallback;
+  // Many device trees have low passive trips, which throttle nothing or are reached in normal use.
+  const minimum = capped(WARM, nearCritical);
+  const degrade = configured ?? highest(abovePassive ?? belowCritical(25) ?? fallback, minimum);
   // A configured limit may be meant for the Pis in the same ensemble, so it lowers no halt.
   const askToHalt =
     nearCritical === undefined
-      ? shift(degrade, 5, 'the first limit')
-      : highest(nearCritical, abovePassive, aboveConfigured);
+      ? highest(shift(degrade, 5, 'the first limit'), aboveThrottling)
+      : highest(nearCritical, abovePassive, aboveThrottling, aboveConfigured);
   return { degrade, askToHalt, halt };
 }
 

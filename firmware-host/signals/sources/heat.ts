@@ -23,6 +23,12 @@ interface Zone {
 }
 
 const PROCESSOR = /cpu|soc|core|package|cluster/i;
+/** Power chips (`pm8150`, `pf53soc`), batteries, network chips, disks and the enclosure. */
+const OTHER_PART = /^p[mf][a-z]*\d|pmic|batt|charg|phy|wi-?fi|nvme|board|skin|area/i;
+/** A zone that shuts the board down at less than this is not on the processor's chip. */
+const CHIP_CRITICAL_CELSIUS_MIN = 85;
+/** The types of the cooling devices that lower the clock frequency or inject idle time. */
+const PROCESSOR_COOLER = /cpufreq|idle/;
 /** In order of preference, because many PCs report a constant for `acpitz`. */
 const PC_ZONES = [/^x86_pkg_temp$/, /^acpitz$/];
 /** Drivers mark an unused trip or a failed reading with values such as 0, -274 and 255. */
@@ -33,17 +39,29 @@ export async function findHeat(
   root: string,
   { includesPc = false, onTrips }: HeatOptions = {},
 ): Promise<HeatSource | Unsupported> {
-  const devices = await listDevices(path.join(root, 'sys/class/thermal'), 'type');
-  const matches = [PROCESSOR, ...(includesPc ? PC_ZONES : [])]
-    .map((pattern) => devices.filter(({ kind }) => pattern.test(kind)))
+  const all = await listDevices(path.join(root, 'sys/class/thermal'), 'type');
+  // The same directory lists cooling devices, with types such as `cpufreq-cpu0`.
+  const devices = all.filter(({ directory }) => /thermal_zone\d+$/.test(directory));
+  const isPc = devices.some(({ kind }) => PC_ZONES.some((pattern) => pattern.test(kind)));
+  const candidates = devices.filter(({ kind }) => !OTHER_PART.test(kind));
+  const named = [PROCESSOR, ...(includesPc ? PC_ZONES : [])]
+    .map((pattern) => candidates.filter(({ kind }) => pattern.test(kind)))
     .find((it) => it.length > 0);
   const found: Zone[] = [];
-  for (const device of matches ?? []) found.push(await readZone(device));
+  for (const device of named ?? []) found.push(await readZone(device));
+  if (!isPc && !found.some(({ trips }) => trips.critical !== undefined)) {
+    // Vendors name the sensors on the processor's chip freely: `main0`, `sensor1`, `a55`, `apu`.
+    for (const device of candidates.filter((it) => !named?.includes(it))) {
+      const zone = await readZone(device);
+      if ((zone.trips.critical?.celsius ?? 0) >= CHIP_CRITICAL_CELSIUS_MIN) found.push(zone);
+    }
+  }
   const zones = selectZones(found);
   if (zones[0] === undefined) {
-    const isPc = devices.some(({ kind }) => PC_ZONES.some((pattern) => pattern.test(kind)));
     if (isPc) return unsupported("a PC's temperature is read only with picket.fault.policy=act");
-    return unsupported('the kernel does not report a processor temperature');
+    if (devices.length === 0) return unsupported('the kernel has no thermal zone');
+    const kinds = [...new Set(devices.map(({ kind }) => kind))].join(', ');
+    return unsupported(`no thermal zone is recognized as the processor's: ${kinds}`);
   }
   return {
     intervalMs: 2000,
@@ -65,36 +83,51 @@ export async function findHeat(
 
 /**
  * Prefers the zones that the kernel acts on. Others still serve if there are no better ones: fan
- * scripts disable a board's only zone. Zones with the same critical trip share their highest
- * passive trip, because an RK3588's package zone has none, and throttling its cores cools it too.
+ * scripts disable a board's only zone. A zone shares the throttling of those with the same critical
+ * trip or none, because throttling the cores cools the whole chip: an RK3588's package zone has no
+ * passive trip, and an Armada 8040's cores have no critical one.
  */
 function selectZones(all: readonly Zone[]): Zone[] {
   const withCritical = prefer(all, ({ trips }) => trips.critical !== undefined);
   const zones = prefer(withCritical, ({ isEnabled }) => isEnabled);
+  const withoutCritical = all.filter(({ trips }) => trips.critical === undefined);
   return zones.map((zone) => {
-    const alike = zones.filter((it) => it.trips.critical?.celsius === zone.trips.critical?.celsius);
-    const passive = hottest(alike.flatMap(({ trips }) => trips.passive ?? []));
-    return { ...zone, trips: { ...zone.trips, passive } };
+    const { critical } = zone.trips;
+    const alike = zones.filter(({ trips }) => trips.critical?.celsius === critical?.celsius);
+    const shared = (kind: keyof Trips): Trip | undefined => {
+      const trips = [...alike, ...withoutCritical].flatMap((it) => it.trips[kind] ?? []);
+      return hottestBelow(critical, trips);
+    };
+    const trips = { critical, passive: shared('passive'), throttling: shared('throttling') };
+    return { ...zone, trips };
   });
 }
 
-/** Ignores `active` trips, which start fans, and `hot` ones, which have no fixed meaning. */
+/** An `active` or `hot` trip counts only if it slows the processor: most start a fan or nothing. */
 async function readZone({ directory, kind: zone }: Device): Promise<Zone> {
+  const read = (name: string) => readText(path.join(directory, name));
+  const names = await listDirectory(directory);
+  const throttlingIds = new Set<string | null>();
+  for (const name of names.filter((it) => /^cdev\d+$/.test(it))) {
+    if (PROCESSOR_COOLER.test((await read(`${name}/type`)) ?? ''))
+      throttlingIds.add(await read(`${name}_trip_point`));
+  }
   const passives: Trip[] = [];
+  const throttlings: Trip[] = [];
   let critical: Trip | undefined;
-  for (const name of await listDirectory(directory)) {
-    if (!/^trip_point_\d+_type$/.test(name)) continue;
-    const file = path.join(directory, name);
-    const type = await readText(file);
-    if (type !== 'passive' && type !== 'critical') continue;
-    const celsius = await readCelsius(file.replace(/type$/, 'temp'), TRIP_CELSIUS);
+  for (const name of names) {
+    const id = /^trip_point_(\d+)_type$/.exec(name)?.[1];
+    if (id === undefined) continue;
+    const type = await read(name);
+    if (type !== 'passive' && type !== 'critical' && !throttlingIds.has(id)) continue;
+    const celsius = await readCelsius(path.join(directory, `trip_point_${id}_temp`), TRIP_CELSIUS);
     if (celsius === null) continue;
-    if (type === 'passive') passives.push({ zone, celsius });
+    if (type !== 'critical') (type === 'passive' ? passives : throttlings).push({ zone, celsius });
     else if (celsius < (critical?.celsius ?? Infinity)) critical = { zone, celsius };
   }
-  const passive = hottest(passives.filter((it) => it.celsius < (critical?.celsius ?? Infinity)));
-  const isEnabled = (await readText(path.join(directory, 'mode'))) !== 'disabled';
-  return { directory, isEnabled, trips: { passive, critical } };
+  const [passive, throttling] = [passives, throttlings].map((it) => hottestBelow(critical, it));
+  const isEnabled = (await read('mode')) !== 'disabled';
+  return { directory, isEnabled, trips: { passive, throttling, critical } };
 }
 
 /** Resolves to null unless the file holds a plausible temperature. */
@@ -106,8 +139,9 @@ async function readCelsius(
   return celsius >= min && celsius <= max ? celsius : null;
 }
 
-function hottest(trips: readonly Trip[]): Trip | undefined {
-  return trips.toSorted((a, b) => b.celsius - a.celsius)[0];
+function hottestBelow(critical: Trip | undefined, trips: readonly Trip[]): Trip | undefined {
+  const below = trips.filter(({ celsius }) => celsius < (critical?.celsius ?? Infinity));
+  return below.sort((a, b) => b.celsius - a.celsius)[0];
 }
 
 function prefer(zones: readonly Zone[], isBetter: (zone: Zone) => boolean): readonly Zone[] {

@@ -234,6 +234,7 @@ const BOARDS = {
     ...card('end0', 'up'),
     ...EMMC,
   }),
+  empty: {},
   noZones: board('Example Board', SD_CARD),
   pc: {
     ...UPTIME,

@@ -29,7 +29,7 @@ export interface BoardInspection {
   /** `failed` means that no server can run on this board. */
   readonly health: Health;
   readonly model: string;
-  /** Whether Picket knows this board's limits. If not, signals trigger no actions by default. */
+  /** Whether this machine counts as a board. If not, signals trigger no actions by default. */
   readonly isKnown: boolean;
   /** Why signals trigger no actions; null if they do. */
   readonly whyOnlyLogged: string | null;

@@ -4,8 +4,10 @@ import {
   DEFAULT_ORIGIN,
   type FaultRow,
   isUnconfirmedSupply,
+  lacksHeatLimits,
   whyOnlyLogged,
 } from '../../../../firmware-host/signals/fault-table.ts';
+import type { Reading } from '../../../../firmware-host/signals/signal.ts';
 import { formatPolicyRow } from '../../../../firmware-host/signals/signal-format.ts';
 import {
   HOST_SIGNALS,
@@ -36,7 +38,7 @@ export async function formatPolicy(options: PolicyLinesOptions): Promise<string[
     longestFlushMs: () => 0,
   });
   // The heat limits are those of the zone that is now nearest to its critical trip.
-  await board.poll();
+  const heat = (await board.poll()).readings.get('heat');
   const { model, policy, monitoredSignals } = board;
   const reason = whyOnlyLogged(policy.options);
   if (reason !== null) {
@@ -55,10 +57,20 @@ export async function formatPolicy(options: PolicyLinesOptions): Promise<string[
     `fault policy for this ${model.name}:`,
     ...formatTable([['signal', 'limit', 'for', 'the server'], ...cells]),
     ...formatOrigins(rows),
+    ...explainUncoveredHeat(board, heat),
     ...(hasUnconfirmedSupply
       ? [`the kernel's battery is only logged; if it is real, set ${ACT_SETTING}`]
       : []),
     ...formatHostSignals(board, supplies),
+  ];
+}
+
+function explainUncoveredHeat({ policy }: BoardSensors, heat: Reading | undefined): string[] {
+  if (heat?.state === 'unsupported') return [`heat is not monitored: ${heat.why}`];
+  if (!lacksHeatLimits(policy.options)) return [];
+  return [
+    'heat is only logged, because the kernel has no critical trip for the processor',
+    `to act on it, set ${ACT_SETTING}`,
   ];
 }
 

@@ -94,10 +94,12 @@ describe('heat limits', () => {
     ['throttling close to the shutdown', ['passive 85', 'critical 90'], [88, 88, 88]],
     ['throttling just below the shutdown', ['passive 98', 'critical 100'], [99, 99, 99]],
     ['no passive trip', ['active 55', 'hot 95', 'critical 110'], [85, 100, 105]],
-    ['a low critical trip alone', ['critical 85'], [60, 75, 80]],
+    ['a low critical trip alone', ['critical 85'], [75, 75, 80]],
     ['two critical trips', ['critical 120', 'critical 110'], [85, 100, 105]],
     ['two critical trips, the lower first', ['critical 110', 'critical 120'], [85, 100, 105]],
-    ['a fractional trip', ['critical 85.1'], [60.1, 75.1, 80.1]],
+    ['a fractional trip', ['critical 85.1'], [75.1, 75.1, 80.1]],
+    ['an Orange Pi Zero 3', ['passive 60', 'passive 70', 'critical 110'], [80, 100, 105]],
+    ['a BeagleBone AI', ['passive 55', 'critical 85'], [75, 75, 80]],
     ['unused passive trips', ['passive 0', 'passive -274', 'critical 110'], [85, 100, 105]],
     ['a passive trip beyond the shutdown', ['passive 120', 'critical 110'], [85, 100, 105]],
     ['an unreadable trip', ['passive x', 'critical x', 'critical 110'], [85, 100, 105]],
@@ -107,6 +109,16 @@ describe('heat limits', () => {
   ] as const) {
     it(`handle ${name}`, async () => assert.deepEqual(await withTrips(trips).limits(), limits));
   }
+
+  it('lie above an active trip that throttles, but not above one that starts a fan', async () => {
+    const limitsWith = (cooler: string) => {
+      const board = withTrips(['active 110', 'critical 120']);
+      board.tree.putAll({ [`${ZONE}0/cdev0/type`]: cooler, [`${ZONE}0/cdev0_trip_point`]: '0' });
+      return board.limits();
+    };
+    assert.deepEqual(await limitsWith('cpufreq-cpu0'), [95, 113, 115]);
+    assert.deepEqual(await limitsWith('pwm-fan'), [95, 110, 115]);
+  });
 
   it('never halt unasked without a critical trip', async () => {
     assert.deepEqual(await withTrips(['hot 95'], ACT).limits(), [95, 100]);
@@ -145,9 +157,9 @@ describe('a board with several thermal zones', () => {
     board.tree.putAll(zone(1, 'cpu-thermal', 100, ['passive 100', 'critical 125']));
     assert.deepEqual([await board.actionsAfter(14), await board.temperature()], [[], 100]);
     board.tree.setTemperature(110, 1);
-    for (const celsius of [78, 60, 78, 60, 78]) {
+    for (const celsius of [81, 60, 81, 60, 81]) {
       board.tree.setTemperature(celsius);
-      assert.equal(await board.temperature(), celsius === 78 ? 78 : 110);
+      assert.equal(await board.temperature(), celsius === 81 ? 81 : 110);
     }
     assert.deepEqual(await board.actionsAfter(2), ['heat: degrade']);
   });
@@ -186,6 +198,32 @@ describe('a board with several thermal zones', () => {
   });
 });
 
+describe('a board without a zone that is named after the processor', () => {
+  it('halts like a BeaglePlay at 103 °C', async () => {
+    const trips = ['passive 95', 'critical 105'];
+    const board = new Machine('noZones', {}, zone(0, 'main0-thermal', 50, trips));
+    board.tree.putAll(zone(1, 'main1-thermal', 103, trips));
+    assert.deepEqual(await board.actionsAfter(6), ['heat: halt']);
+  });
+
+  it('takes no power chip, battery, display or cooling device for it', async () => {
+    const board = new Machine('noZones', {}, zone(0, 'pm8150-thermal', 124, ['critical 125']));
+    board.tree.putAll({
+      ...zone(1, 'pf53soc-thermal', 124, ['critical 125']),
+      ...zone(2, 'battery', 89, ['critical 90']),
+      ...zone(3, 'epd-thermal', 59, ['critical 60']),
+      'sys/class/thermal/cooling_device0/type': 'cpufreq-cpu0',
+    });
+    assert.equal((await board.poll()).readings.get('heat')?.state, 'unsupported');
+  });
+
+  it('is not halted while cores without a critical trip are throttled', async () => {
+    const board = new Machine('noZones', {}, zone(0, 'ap-ic-thermal', 50, ['critical 100']));
+    board.tree.putAll(zone(1, 'ap-cpu0-thermal', 50, ['passive 85', 'passive 95']));
+    assert.deepEqual(await board.limits(), [98, 98, 98]);
+  });
+});
+
 describe('the policy', () => {
   async function actionsOnFaults(machine: Machine): Promise<string[]> {
     machine.flushMs = 20_000;
@@ -197,6 +235,20 @@ describe('the policy', () => {
 
   it('acts on a board, also for signals that need no model', async () => {
     assert.deepEqual(await actionsOnFaults(new Machine('odroidN2')), ACTS);
+  });
+
+  it('acts on the other signals of a board without a temperature or a critical trip', async () => {
+    assert.deepEqual(await actionsOnFaults(new Machine('noZones')), ['flushes: degrade']);
+    assert.deepEqual(await actionsOnFaults(withTrips([])), ['flushes: degrade', 'heat: observe']);
+  });
+
+  it('only logs on a virtual machine, or a laptop without a chassis type', async () => {
+    const actionsWith = (property: string, text: string) =>
+      actionsOnFaults(new Machine('empty', {}, { [`proc/device-tree/${property}`]: `${text}\0` }));
+    for (const model of ['linux,dummy-virt', 'riscv-virtio,qemu', 'Apple MacBook Air (M1, 2020)'])
+      assert.deepEqual(await actionsWith('model', model), ['flushes: observe'], model);
+    assert.deepEqual(await actionsWith('compatible', 'linux,dummy-virt'), ['flushes: observe']);
+    assert.deepEqual(await actionsWith('model', 'Facebook Wedge 400 BMC'), ['flushes: degrade']);
   });
 
   it('acts once the thermal driver has loaded', async () => {

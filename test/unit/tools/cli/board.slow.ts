@@ -11,7 +11,7 @@ import {
 } from '../../../../node/tools/cli/board/board-inspection.ts';
 import { formatBoardReport } from '../../../../node/tools/cli/board/board-text.ts';
 import { formatPolicy } from '../../../../node/tools/cli/board/policy-lines.ts';
-import { type BoardKind, BoardTree, UPS } from '../../../helpers/boards/board-tree.ts';
+import { type BoardKind, BoardTree, UPS, zone } from '../../../helpers/boards/board-tree.ts';
 import { UpsServer } from '../../../helpers/boards/ups-server.ts';
 import { runPicket } from '../../../helpers/commands/run-picket.ts';
 
@@ -227,6 +227,20 @@ describe('the fault policy table', () => {
         "  heat  80 °C  where a Raspberry Pi's firmware starts to throttle",
       ],
     );
+  });
+
+  it('says why a board has no heat limits', async () => {
+    const tree = createBoard('noZones');
+    const explain = async () => (await renderPolicy(tree)).filter((it) => /^heat is/.test(it));
+    assert.deepEqual(await explain(), ['heat is not monitored: the kernel has no thermal zone']);
+    tree.putAll(zone(0, 'pmic-thermal', 50, ['critical 125']));
+    assert.deepEqual(await explain(), [
+      "heat is not monitored: no thermal zone is recognized as the processor's: pmic-thermal",
+    ]);
+    tree.putAll(zone(1, 'cpu-thermal', 50, []));
+    assert.deepEqual(await explain(), [
+      'heat is only logged, because the kernel has no critical trip for the processor',
+    ]);
   });
 
   it('is omitted on another machine, until picket.fault.policy turns it on', async () => {
