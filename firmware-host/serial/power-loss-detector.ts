@@ -11,13 +11,15 @@ import { diffMs, SupervisorClock } from './supervisor-clock.ts';
 const DELAY_MS_MAX = 1000;
 /** Minimum time between two power losses of one board. */
 const LOSS_INTERVAL_MS_MIN = 50;
+/** A later report is no copy, whatever its time suggests: the supervisor's clock wraps around. */
+const COPY_WINDOW_MS = 60_000;
 
 export class PowerLossDetector {
   private supervisorClock: SupervisorClock | null = null;
   /** Boards that had power in the last status. */
   private readonly powered = new Set<number>();
-  /** The time of each board's last power loss, on the supervisor's clock. */
-  private readonly lastLossAt = new Map<number, number>();
+  /** Each board's last power loss: `now` is the supervisor's time, and `atMs` the local one. */
+  private readonly lastLosses = new Map<number, { readonly now: number; readonly atMs: number }>();
   private readonly unconfirmed = new Set<number>();
 
   /** The clock of the supervisor's current incarnation; null before its first status. */
@@ -38,9 +40,10 @@ export class PowerLossDetector {
       this.unconfirmed.add(board);
       return false;
     }
-    const last = this.lastLossAt.get(board);
-    if (last !== undefined && diffMs(last, now) < LOSS_INTERVAL_MS_MIN) return false;
-    this.recordLoss(board, now);
+    const last = this.lastLosses.get(board);
+    const isRecent = last !== undefined && atMs - last.atMs < COPY_WINDOW_MS;
+    if (isRecent && diffMs(last.now, now) < LOSS_INTERVAL_MS_MIN) return false;
+    this.recordLoss(board, now, atMs);
     return true;
   }
 
@@ -70,7 +73,7 @@ export class PowerLossDetector {
       else if (!isNewLoss) this.powered.delete(board);
       if (!isTimely) continue;
       if (isNewLoss || (isWithoutPower && this.unconfirmed.has(board))) {
-        this.recordLoss(board, now);
+        this.recordLoss(board, now, atMs);
         lostBoards.push(board);
       }
     }
@@ -82,11 +85,11 @@ export class PowerLossDetector {
   reset(): void {
     this.supervisorClock = null;
     this.powered.clear();
-    this.lastLossAt.clear();
+    this.lastLosses.clear();
   }
 
-  private recordLoss(board: number, now: number): void {
-    this.lastLossAt.set(board, now);
+  private recordLoss(board: number, now: number, atMs: number): void {
+    this.lastLosses.set(board, { now, atMs });
     this.powered.delete(board);
     this.unconfirmed.delete(board);
   }

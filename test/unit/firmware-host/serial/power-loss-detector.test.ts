@@ -47,6 +47,22 @@ describe('a power loss', () => {
     assert.equal(detector.handlePowerLoss(powerLoss(160), 162), true);
   });
 
+  for (const [name, laterMs] of [
+    ['30 days', 30 * 86_400_000],
+    ["one turn of the supervisor's clock", 2 ** 32],
+  ] as const) {
+    it(`is reported again after ${name}`, () => {
+      assert.equal(detector.handlePowerLoss(powerLoss(100), 102), true);
+      assert.deepEqual(detector.handleStatus(status(laterMs, 'powered'), laterMs + 1), []);
+      assert.equal(detector.handlePowerLoss(powerLoss(laterMs + 100), laterMs + 102), true);
+    });
+  }
+
+  it('is not reported again by a copy that a status has overtaken', () => {
+    assert.deepEqual(detector.handleStatus(status(500, 'lost'), 501), [1]);
+    assert.equal(detector.handlePowerLoss(powerLoss(300), 502), false);
+  });
+
   it('is reported from a status if all three copies were lost', () => {
     assert.deepEqual(detector.handleStatus(status(500, 'lost'), 501), [1]);
     assert.deepEqual(detector.handleStatus(status(1000, 'lost'), 1001), []);
