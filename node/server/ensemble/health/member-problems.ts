@@ -1,5 +1,6 @@
 /** Problems with who belongs to the ensemble, and whether enough of them serve. */
 
+import { remedyForReason } from '../../../../firmware-host/signals/fault-remedies.ts';
 import { findSimilarDomains } from '../../../common/config/keys/domain-keys.ts';
 import {
   offlineRemedy,
@@ -163,11 +164,18 @@ function* servingProblems(reports: Reports): Findings {
   // After a split brain, the remedy for an offline server could be to keep it stopped.
   const isSplit = views.some((it) => it.splitBrain);
   const ownHost = boards.find(({ sid }) => sid === reports.own?.askedSid)?.host;
-  for (const { sid, host } of leaderSid === null || isSplit ? [] : boards) {
+  for (const { sid, host, health, reason } of leaderSid === null || isSplit ? [] : boards) {
     const responds = [...outsiders.map((it) => it.sid), ...views.map((it) => it.askedSid)];
     if (!missingSids.includes(sid) || responds.includes(sid)) continue;
-    const remedy = offlineRemedy(site, sid, host === ownHost);
-    yield finding('error', 'peer-unreachable', `server ${sid} (${host}) is offline`, remedy);
+    const text = `server ${sid} (${host}) is offline`;
+    const cure = health === 'failed' ? remedyForReason(reason) : undefined;
+    if (cure === undefined) {
+      yield finding('error', 'peer-unreachable', text, offlineRemedy(site, sid, host === ownHost));
+    } else {
+      const restart = 'then start the server, or its board, unless it has restarted by itself';
+      const remedy = new Remedy(cure, restart);
+      yield finding('error', 'peer-unreachable', `${text}, after a halt: ${reason}`, remedy);
+    }
   }
   // A server takes an outsider for a voter in an election, or for a member with a wrong key.
   const isMisled = lostQuorum.length > 0 && outsiders.length > 0;

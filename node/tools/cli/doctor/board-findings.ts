@@ -4,9 +4,13 @@
  * hardware.
  */
 import { runProgram } from '../../../../firmware-host/host/sensors/run-program.ts';
+import {
+  DISK_REMEDY,
+  FAULT_REMEDIES,
+  UPS_REMEDY,
+} from '../../../../firmware-host/signals/fault-remedies.ts';
 import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
 import { traceReads } from '../../../../firmware-host/signals/kernel-files.ts';
-import type { SignalName } from '../../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../../firmware-host/signals/signal-format.ts';
 import type { RunProgram } from '../../../../firmware-host/signals/sources/vcgencmd.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
@@ -32,21 +36,6 @@ export interface BoardExamination extends BoardInspection {
   readonly sources: readonly SensorSource[];
 }
 
-const POWER_REMEDY = 'use a stronger power supply, and a short, thick cable';
-const UPS_REMEDY = 'restore mains power, and check the UPS';
-const DISK_REMEDY = 'replace the disk: see docs/operate/recovery.md, "Replacing a disk"';
-const REMEDIES: Readonly<Partial<Record<SignalName, string>>> = {
-  heat: 'improve the cooling: check the fan, the heat sink and the airflow',
-  voltage: POWER_REMEDY,
-  inputVoltage: POWER_REMEDY,
-  throttling: 'check the cooling and the power supply',
-  mains: UPS_REMEDY,
-  battery: UPS_REMEDY,
-  fileSystem: `look for disk errors in dmesg, and ${DISK_REMEDY}`,
-  wear: DISK_REMEDY,
-  link: 'check the cable, the switch port or the Wi-Fi connection',
-  memory: 'stop other programs, or lower picket.tree.bytesMax',
-};
 const FAULT_REMEDY = 'fix that fault; the server then rejoins: see docs/hardware/sensors.md';
 
 /** Without a configuration, uses the default fault policy and the root file system. */
@@ -86,7 +75,8 @@ export function* boardFindings(board: BoardInspection, local: LocalServer): Find
     const remedy = `${DISK_REMEDY}. If it is in fact healthy, run: sudo picket board --clear`;
     yield finding('error', 'disk-failed', text, remedy);
   } else if (fault !== null && fault.returnedAtSeconds === null) {
-    const remedy = (fault.cause === 'power' ? UPS_REMEDY : REMEDIES[fault.cause]) ?? FAULT_REMEDY;
+    const remedy =
+      (fault.cause === 'power' ? UPS_REMEDY : FAULT_REMEDIES[fault.cause]) ?? FAULT_REMEDY;
     yield finding('error', 'board', `the server halted on a board fault: ${fault.reason}`, remedy);
   }
   if (board.isReadOnly) {
@@ -97,7 +87,7 @@ export function* boardFindings(board: BoardInspection, local: LocalServer): Find
     const isSupply = it.signal === 'battery' || it.signal === 'mains';
     const mayNeedPolicy = it.action === 'observe' && (isSupply || it.signal === 'heat');
     const hint = mayNeedPolicy ? `; to see why it is only logged, run ${picket('board')}` : '';
-    const remedy = `${REMEDIES[it.signal] ?? 'see docs/hardware/sensors.md'}${hint}`;
+    const remedy = `${FAULT_REMEDIES[it.signal] ?? 'see docs/hardware/sensors.md'}${hint}`;
     if (it.signal === 'link') yield finding('error', 'link-down', it.reason, remedy);
     else {
       const text = `${it.reason}; if this persists, the server ${formatAction(it)}`;

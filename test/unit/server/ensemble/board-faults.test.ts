@@ -1,0 +1,50 @@
+/** `status` names the fault for which a server has halted, and the remedy for that fault. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseUpsStatus } from '../../../../firmware-host/host/sensors/ups-readings.ts';
+import { parseBoardModel } from '../../../../firmware-host/signals/board-model.ts';
+import {
+  FAULT_REMEDIES,
+  remedyForReason,
+  UPS_REMEDY,
+} from '../../../../firmware-host/signals/fault-remedies.ts';
+import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
+import { buildFaultTable } from '../../../../firmware-host/signals/fault-table.ts';
+import type { BoardView } from '../../../../node/core/boards/board-report.ts';
+import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';
+import { findProblems } from '../../../../node/server/ensemble/health/problems.ts';
+import { board, boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
+
+const HOT = "the processor was at 106 °C, close to the board's thermal shutdown";
+
+function findingFor(third: Partial<BoardView>) {
+  const boards = [board(1), board(2, { role: 'leading' }), board(3, third)];
+  const view = { ...boardsView(ensemble({ askedSid: 1 })), boards };
+  return findProblems(assess(view, new Map(), 0).reports)[0] ?? assert.fail('no finding');
+}
+
+test('a server that has halted for heat needs cooling, not a new card', () => {
+  const { code, text, remedy } = findingFor({ role: 'offline', health: 'failed', reason: HOT });
+  assert.equal(code, 'peer-unreachable');
+  assert.match(text, /is offline, after a halt: the processor was at 106 °C/);
+  assert.match(remedy, /^improve the cooling/);
+  assert.doesNotMatch(remedy, /card|network/);
+});
+
+test('a server that is offline for another reason keeps the general remedy', () => {
+  const third = { role: 'offline', health: 'failed', reason: 'its board lost power' } as const;
+  assert.match(findingFor(third).remedy, /picket doctor.*if its card is dead/);
+});
+
+test('every reason of the fault policy leads to the remedy for its signal', () => {
+  const model = parseBoardModel('Raspberry Pi 5 Model B');
+  const trips = { critical: { zone: 'cpu-thermal', celsius: 110 } };
+  for (const row of buildFaultTable({ model, rules: DEFAULT_FAULT_RULES, trips })) {
+    if (row.action === 'observe') continue;
+    const remedy = FAULT_REMEDIES[row.signal] ?? assert.fail(`no remedy for ${row.signal}`);
+    for (const format of [row.formatReason, row.formatRecovered, row.stallReason])
+      if (format) assert.equal(remedyForReason(format('1')), remedy, format('1'));
+  }
+  for (const status of ['OB LB', 'FSD'])
+    assert.equal(remedyForReason(parseUpsStatus(status).alarmReason ?? ''), UPS_REMEDY);
+});
