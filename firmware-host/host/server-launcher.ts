@@ -44,9 +44,11 @@ const UNIT_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 /** These signals mean that the server was stopped on purpose. */
 const STOP_SIGNALS: ReadonlySet<string> = new Set(['SIGTERM', 'SIGINT', 'SIGHUP']);
 const BACKOFF_MS_MIN = 1000;
-const BACKOFF_MS_MAX = 60_000;
+const BACKOFF_MS_MAX = 300_000;
 /** After this much uptime, a failure counts as unrelated to the last one and resets the backoff. */
-const STABLE_MS = 60_000;
+const STABLE_MS = 300_000;
+/** Each check of the lock starts a program, so an invisible holder is checked less and less often. */
+const HOLDER_POLL_MS_MAX = 60_000;
 
 export class ServerLauncher {
   private readonly options: ServerLauncherOptions;
@@ -63,7 +65,8 @@ export class ServerLauncher {
   private isStopped = false;
   /** True if, at `stop`, a host agent had started the server or was about to restart it. */
   private mayResume = false;
-  private hasLoggedForeignHolder = false;
+  /** Since when an invisible process has held the directory lock. */
+  private foreignSinceMs: number | null = null;
 
   constructor(options: ServerLauncherOptions) {
     this.options = options;
@@ -76,7 +79,7 @@ export class ServerLauncher {
 
   /** Starts the server unless the directory is in use. The lock check blocks briefly. */
   start(): void {
-    const { directory, log, onServerProcess } = this.options;
+    const { directory, timers, log, onServerProcess } = this.options;
     if (this.isStopped || this.childPid !== undefined) return;
     this.isRestartScheduled = false;
     const pid = lockOwner(directory);
@@ -84,10 +87,11 @@ export class ServerLauncher {
     const owner = pid === null ? null : WatchedProcess.of(pid);
     if (owner === null) {
       const problem = `${directory} is in use by a process that is not visible to the host agent`;
-      if (!this.hasLoggedForeignHolder)
+      if (this.foreignSinceMs === null)
         log.warn(`${problem}; the server will start when that process exits`);
-      this.hasLoggedForeignHolder = true;
-      return this.scheduleRestart();
+      this.foreignSinceMs ??= timers.nowMs();
+      const delayMs = BACKOFF_MS_MIN + (timers.nowMs() - this.foreignSinceMs) / 10;
+      return this.startAfter(Math.min(delayMs, HOLDER_POLL_MS_MAX));
     }
     this.lockHolder = {
       name: owner.name,
@@ -137,7 +141,7 @@ export class ServerLauncher {
     const [name = '', value] = ENV_MARKER.split('=');
     env[name] = value;
     this.startedMs = timers.nowMs();
-    this.hasLoggedForeignHolder = false;
+    this.foreignSinceMs = null;
     // Detached, so that Ctrl-C reaches only the host agent, which stops the server gracefully.
     const stdio = ['ignore', 'inherit', 'inherit'] as const;
     const child = spawn(program, args, { env, detached: true, stdio: [...stdio] });
@@ -175,10 +179,14 @@ export class ServerLauncher {
     const { timers } = this.options;
     if (this.isStopped) return;
     if (timers.nowMs() - this.startedMs > STABLE_MS) this.backoffMs = BACKOFF_MS_MIN;
+    this.startAfter(this.backoffMs);
+    this.backoffMs = Math.min(BACKOFF_MS_MAX, 2 * this.backoffMs);
+  }
+
+  private startAfter(delayMs: number): void {
     this.cancelRestart();
     this.isRestartScheduled = true;
-    this.cancelRestart = timers.after(this.backoffMs, () => this.start());
-    this.backoffMs = Math.min(BACKOFF_MS_MAX, 2 * this.backoffMs);
+    this.cancelRestart = this.options.timers.after(delayMs, () => this.start());
   }
 
   /** A server that was killed or had to halt leaves the lock file non-empty. */

@@ -6,6 +6,7 @@
  */
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
+import { limitRepeats } from '../../node/core/repeat-limited-log.ts';
 import { withDeviceLock } from './device-queue.ts';
 import { encodeFrame, FrameReader } from './frames.ts';
 import {
@@ -105,7 +106,8 @@ export class SupervisorLink {
   private cancelTimeout: Cancel = () => undefined;
 
   constructor(options: SupervisorLinkOptions) {
-    this.options = options;
+    const log = limitRepeats(options.log, options.timers);
+    this.options = { ...options, log };
     this.path = options.path;
     this.random = options.ports?.random ?? Math.random;
     this.seq = Math.floor(this.random() * 2 ** 16);
@@ -113,7 +115,7 @@ export class SupervisorLink {
       path: options.path,
       baudRate: BAUD_RATE,
       timers: options.timers,
-      log: options.log,
+      log,
       ...(options.ports === undefined ? {} : { ports: options.ports }),
       onOpen: () => this.sendHello(),
       onData: (bytes) => this.reader.push(bytes),

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { fieldsOf, isInteger } from '../../../node/common/formats/json.ts';
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
+import { limitRepeats } from '../../../node/core/repeat-limited-log.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import { POWER_FILE_NAME } from '../../../node/storage/log/layout.ts';
@@ -47,7 +48,7 @@ export class RestoreScheduler {
   private readonly pending = new Map<number, PendingRestore>();
 
   constructor(options: RestoreSchedulerOptions) {
-    this.options = options;
+    this.options = { ...options, log: limitRepeats(options.log, options.clock) };
   }
 
   /** Resumes the timers that were stored before this host agent started. */

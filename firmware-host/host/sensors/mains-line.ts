@@ -13,7 +13,9 @@ import type { Reading } from '../../signals/signal.ts';
 import { known, unknown } from '../../signals/sources/source.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 
-const RETRY_MS = 10_000;
+/** Each attempt starts up to four programs, so the delay doubles while they keep failing. */
+const RETRY_MS_MIN = 10_000;
+const RETRY_MS_MAX = 300_000;
 const NO_PROGRAM = 'gpiomon or setpriv is not installed: apt-get install gpiod util-linux';
 
 /** The GPIO chip of the Raspberry Pi's pin header. Its number depends on the kernel. */
@@ -35,6 +37,8 @@ export class MainsLine {
   private isStopped = false;
   private cancelRetry: Cancel | null = null;
   private lastProblem = '';
+  private retryMs = RETRY_MS_MIN;
+  private retriedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: MainsLineOptions) {
     this.options = options;
@@ -108,6 +112,9 @@ export class MainsLine {
       log.warn(`cannot watch gpio${line.offset} for mains power: ${problem}`);
     this.lastProblem = problem;
     this.cancelRetry?.();
-    this.cancelRetry = timers.after(RETRY_MS, () => void this.start());
+    const hasWorked = timers.nowMs() - this.retriedAtMs > RETRY_MS_MAX;
+    this.retryMs = hasWorked ? RETRY_MS_MIN : Math.min(2 * this.retryMs, RETRY_MS_MAX);
+    this.retriedAtMs = timers.nowMs() + this.retryMs;
+    this.cancelRetry = timers.after(this.retryMs, () => void this.start());
   }
 }

@@ -7,6 +7,7 @@ import type { SupplyConfig } from '../../../node/common/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';
+import { limitRepeats } from '../../../node/core/repeat-limited-log.ts';
 import { ALARM_CONFIRM_COUNT } from '../../signals/signal.ts';
 import {
   type AgentReading,
@@ -17,6 +18,10 @@ import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 import { MainsLine } from './mains-line.ts';
 import { readUps, type UpsReadings } from './ups-readings.ts';
 import { UpsService } from './ups-service.ts';
+
+/** Each query of an unreachable service opens a connection, so a long outage slows them down. */
+const OUTAGE_MS = 60_000;
+const OUTAGE_INTERVAL_MS = 20_000;
 
 export interface SupplySensorOptions {
   readonly supplies: SupplyConfig;
@@ -37,11 +42,14 @@ export class SupplySensor {
   /** Consecutive responses that reported an imminent power failure. */
   private alarmCount = 0;
   private hasAlarmed = false;
+  private connectedAtMs: number;
+  private nextQueryMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SupplySensorOptions) {
-    this.options = options;
-    const { supplies, timers, log, run } = options;
+    this.options = { ...options, log: limitRepeats(options.log, options.timers) };
+    const { supplies, timers, log, run } = this.options;
     const { ups, mainsLost: line } = supplies;
+    this.connectedAtMs = timers.nowMs();
     this.service = ups === undefined ? null : new UpsService(ups, timers);
     const onChange = (): void => this.report();
     this.line = line === undefined ? null : new MainsLine({ line, timers, log, run, onChange });
@@ -58,8 +66,12 @@ export class SupplySensor {
 
   /** Queries the UPS service and sends the readings to the server. */
   async poll(): Promise<void> {
-    if (this.service !== null) {
+    const nowMs = this.options.timers.nowMs();
+    if (this.service !== null && nowMs >= this.nextQueryMs) {
       this.ups = await readUps(this.service);
+      if (this.service.isConnected) this.connectedAtMs = nowMs;
+      else if (this.ups.problem !== null && nowMs - this.connectedAtMs > OUTAGE_MS)
+        this.nextQueryMs = nowMs + OUTAGE_INTERVAL_MS;
       this.logProblem(this.ups.problem);
       this.trackAlarm(this.ups.alarmReason);
     }

@@ -35,6 +35,10 @@ export class UpsService {
     this.timers = timers;
   }
 
+  get isConnected(): boolean {
+    return this.socket !== null;
+  }
+
   /** `variable` is a name such as `ups.status`. Only one request may be outstanding. */
   get(variable: string): Promise<UpsResponse> {
     return new Promise((resolve) => {

@@ -2,9 +2,9 @@
  * Persists the event log's faults, elections and stops across restarts, in a file in dataDir.
  *
  * The file is only for diagnosis, so writing it has the lowest priority. It is written at most once
- * a minute, and only when the caller allows it. Events that are still unwritten at exit are saved
- * in the systemd unit's runtime directory (in RAM) for the next start. An error in reading or
- * writing the history must never stop the server.
+ * a minute, less often while events keep coming, and only when the caller allows it. Events that
+ * are still unwritten at exit are saved in the systemd unit's runtime directory (in RAM) for the
+ * next start. An error in reading or writing the history must never stop the server.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -29,6 +29,9 @@ import { inferStop, type PreviousRun, readPreviousRun } from './previous-run.ts'
 
 const CARRY_OVER_PREFIX = 'history';
 const WRITE_INTERVAL_MS = 60_000;
+/** The interval after ten writes without a long pause, as beside a member that keeps failing. */
+const BUSY_INTERVAL_MS = 300_000;
+const BUSY_WRITES = 10;
 const CHECK_INTERVAL_MS = 5000;
 
 export interface FaultHistoryOptions {
@@ -50,6 +53,7 @@ export class FaultHistory {
   /** The contents of the file. */
   private writtenText = '';
   private nextWriteMs = 0;
+  private writesInARow = 0;
   private writing: Promise<void> | null = null;
   private hasWarned = false;
   private cancelCheck: Cancel | null = null;
@@ -96,7 +100,10 @@ export class FaultHistory {
     if (isHalted() || clock.monotonicMs() < this.nextWriteMs) return Promise.resolve();
     const { text } = this;
     if (text === this.writtenText) return Promise.resolve();
-    this.nextWriteMs = clock.monotonicMs() + WRITE_INTERVAL_MS;
+    const nowMs = clock.monotonicMs();
+    this.writesInARow = nowMs - this.nextWriteMs > BUSY_INTERVAL_MS ? 1 : this.writesInARow + 1;
+    const isBusy = this.writesInARow >= BUSY_WRITES;
+    this.nextWriteMs = nowMs + (isBusy ? BUSY_INTERVAL_MS : WRITE_INTERVAL_MS);
     this.writing = this.write(text).finally(() => {
       this.writing = null;
     });

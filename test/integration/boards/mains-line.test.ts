@@ -112,6 +112,15 @@ describe('the mains line of a UPS HAT', { skip: lacksPrograms('setpriv') }, () =
     assert.equal(fixture.log.count(/gpiomon .* is not installed: apt-get install gpiod/), 1);
   });
 
+  it('is retried less and less often while it fails', async (t) => {
+    const { line, timers } = createFixture(2);
+    setPath('/nowhere');
+    const after = t.mock.method(timers, 'after');
+    for (let attempt = 0; attempt < 7; attempt += 1) await line.start();
+    const seconds = after.mock.calls.map((it) => it.arguments[0] / 1000);
+    assert.deepEqual(seconds, [10, 20, 40, 80, 160, 300, 300]);
+  });
+
   it('is released when the host agent is killed', async () => {
     const { programs } = createFixture(2);
     const script = `

@@ -153,6 +153,26 @@ describe('a UPS service', () => {
     assert.equal((await readingTexts())[0], 'mains known: present');
   });
 
+  it('that keeps failing gets fewer connections after a minute, and few log lines', async () => {
+    const pollFor = async (seconds: number): Promise<void> => {
+      for (let second = 0; second < seconds; second += 2) {
+        timers.advance(2000);
+        await sensor.poll();
+      }
+    };
+    service.fixedResponse = '\n';
+    await pollFor(60);
+    assert.equal(service.connections, 30);
+    await pollFor(200);
+    assert.equal(service.connections, 40);
+    service.fixedResponse = null;
+    await pollFor(20);
+    assert.equal((await readingTexts())[0], 'mains known: present');
+    for (let round = 0; round < 30; round += 1)
+      for (const text of ['ERR DATA-STALE', 'OL']) await pollWithStatus(text);
+    assert.equal(log.count(/responds again/), 10);
+  });
+
   for (const garbage of [
     'HTTP/1.1 400 Bad Request\r\n\r\n',
     '\n',

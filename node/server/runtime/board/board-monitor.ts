@@ -18,6 +18,7 @@ import type { DataStatus } from '../../../core/boards/self-care.ts';
 import { toleratedFailures } from '../../../core/boards/spare.ts';
 import type { Cancel, Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
+import { limitRepeats } from '../../../core/repeat-limited-log.ts';
 import type { Input } from '../../../core/zab/inputs.ts';
 import type { Role } from '../../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../../core/zab/peer.ts';
@@ -93,7 +94,7 @@ export class BoardMonitor {
   private cancelPoll: Cancel | null = null;
 
   constructor(options: BoardMonitorOptions) {
-    this.options = options;
+    this.options = { ...options, log: limitRepeats(options.log, options.clock) };
   }
 
   /** Why the server has not joined the ensemble; null if it is not waiting for its board. */

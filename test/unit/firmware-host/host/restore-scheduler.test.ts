@@ -24,12 +24,12 @@ describe('off timers', () => {
     isRelayReachable = true;
   });
 
-  function createScheduler(clock: VirtualClock): RestoreScheduler {
+  function createScheduler(clock: VirtualClock, log = new RecordingLog()): RestoreScheduler {
     const restore = async (sid: number): Promise<void> => {
       if (!isRelayReachable) throw new Error('the relay does not respond');
       restored.push(sid);
     };
-    return new RestoreScheduler({ directory, clock, log: new RecordingLog(), restore });
+    return new RestoreScheduler({ directory, clock, log, restore });
   }
 
   async function advance(clock: VirtualClock, ms: number): Promise<void> {
@@ -82,6 +82,14 @@ describe('off timers', () => {
     isRelayReachable = true;
     await advance(clock, 5000);
     assert.deepEqual([restored, scheduler.remainingTime(2)], [[2], null]);
+  });
+
+  it('log a lasting failure ten times, and then every ten minutes', async () => {
+    const [clock, log] = [new VirtualClock(), new RecordingLog()];
+    createScheduler(clock, log).record(2, 1, false);
+    isRelayReachable = false;
+    for (let ms = 0; ms < 65 * MINUTE_MS; ms += 5000) await advance(clock, 5000);
+    assert.equal(log.count(/cannot restore power/), 16);
   });
 
   it('leave restoring the power to a device that has a timer', async () => {

@@ -47,12 +47,12 @@ describe('the server launcher', () => {
 
   it('restarts the server with increasing delays', async () => {
     start('exit 21');
-    for (const [i, backoffMs] of [1000, 2000, 4000].entries()) {
+    for (const [i, seconds] of [1, 2, 4, 8, 16, 32, 64, 128, 256, 300].entries()) {
       await eventually(
         'the process to exit',
         () => log.count(/exited with code 21; restarting it/) === i + 1,
       );
-      timers.advance(backoffMs - 1);
+      timers.advance(1000 * seconds - 1);
       assert.equal(startCount(), i + 1);
       timers.advance(1);
       await eventually('the server to start', () => startCount() === i + 2);
@@ -72,12 +72,17 @@ describe('the server launcher', () => {
   }
 
   const skip = lacksPrograms('flock');
-  it('logs a foreign lock holder once, and starts the server when it exits', { skip }, async () => {
+  it('logs a foreign lock holder once, and starts the server when it exits', {
+    skip,
+  }, async (t) => {
     const lock = lockDirectory(directory);
     // The lock file names an unknown process, as it would for a server in another container.
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), 'somebody\n');
+    timers.advance(86_400_000);
+    const after = t.mock.method(timers, 'after');
     start('exit 0');
-    for (let minute = 0; minute < 5; minute += 1) timers.advance(60_000);
+    for (let second = 0; second < 600; second += 1) timers.advance(1000);
+    assert.ok(after.mock.callCount() < 60, `${after.mock.callCount()} checks in ten minutes`);
     assert.equal(log.count(/is in use by a process that is not visible/), 1);
     assert.equal(startCount(), 0);
     lock.release();

@@ -71,6 +71,24 @@ test('the file is written at most once a minute, also across a restart, and only
   assert.equal(read().match(/This server started/g)?.length, 2);
 });
 
+test('lasting events are written every five minutes, and a later one at once', async () => {
+  const { start, read } = newBoard();
+  const { runFor, degrade } = start();
+  const versions = new Set<string>();
+  for (let minute = 0; minute < 60; minute += 1) {
+    degrade(`fault ${minute}`);
+    await runFor(60_000);
+    versions.add(read());
+  }
+  assert.equal(versions.size, 20);
+  for (let round = 0; round < 3; round += 1) await runFor(600_000);
+  for (const reason of ['hot', 'cold']) {
+    degrade(reason);
+    await runFor(65_000);
+    assert.match(read(), new RegExp(reason));
+  }
+});
+
 test('nothing is written while the server forbids it or after a halt; RAM keeps the events', async () => {
   const { state, start, read } = newBoard();
   state.mayWrite = false;

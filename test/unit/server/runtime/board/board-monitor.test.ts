@@ -75,6 +75,20 @@ class Fixture {
 }
 
 describe('the board monitor', () => {
+  it('does not fill the log for a signal that flaps, but logs a fault on the next day', async () => {
+    const fixture = new Fixture();
+    const flap = async (): Promise<void> => {
+      await fixture.poll({ action: 'observe' });
+      await fixture.poll(null);
+    };
+    for (let round = 0; round < 50; round += 1) await flap();
+    assert.equal(fixture.log.lines.length, 20);
+    fixture.clock.time.runFor(86_400_000);
+    await setImmediate();
+    for (let round = 0; round < 3; round += 1) await flap();
+    assert.equal(fixture.log.lines.length, 26);
+  });
+
   it('halts for a current fault, but not for one that has passed', async () => {
     const fixture = new Fixture();
     await fixture.poll({ action: 'halt', isBadNow: false }, 3);
