@@ -11,6 +11,7 @@ import {
 import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
 import { buildFaultTable } from '../../../../firmware-host/signals/fault-table.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
+import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
 import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';
 import { findProblems } from '../../../../node/server/ensemble/health/problems.ts';
 import { board, boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
@@ -19,8 +20,9 @@ const HOT = "the processor was at 106 °C, close to the board's thermal shutdown
 
 function findingFor(third: Partial<BoardView>) {
   const boards = [board(1), board(2, { role: 'leading' }), board(3, third)];
-  const view = { ...boardsView(ensemble({ askedSid: 1 })), boards };
-  return findProblems(assess(view, new Map(), 0).reports)[0] ?? assert.fail('no finding');
+  const json = JSON.stringify({ ...boardsView(ensemble({ askedSid: 1 })), boards });
+  const { reports } = assess(decodeBoards(json) ?? assert.fail(), new Map(), 0);
+  return { remedy: '', ...(findProblems(reports)[0] ?? assert.fail('no finding')) };
 }
 
 test('a server that has halted for heat needs cooling, not a new card', () => {
