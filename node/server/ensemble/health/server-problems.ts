@@ -1,4 +1,5 @@
 /** Problems of single servers: their boards, data, certificates, memory and MQTT bridges. */
+import { remedyForReason } from '../../../../firmware-host/signals/fault-remedies.ts';
 import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
 import { boardCommand, run, settingRemedy } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
@@ -60,8 +61,9 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
   if (role === 'waiting' || hasFault) {
     const state = role === 'waiting' ? 'not voting' : 'degraded';
     const text = `server ${sid} is ${state}: ${board.reason}`;
+    const cure = remedyForReason(board.reason) ?? 'fix the fault';
     // Also for doctor's own server, so that its local sensor and disk tests rank higher.
-    yield finding('error', 'peer-board', text, new Remedy('fix the fault', readings));
+    yield finding('error', 'peer-board', text, new Remedy(cure, readings));
   }
   // Without a real-time clock, a board's time can lag but not lead, so use the later time.
   const nowMs = Math.max(view?.timeMs ?? 0, reports.nowMs);

@@ -33,6 +33,12 @@ test('a server that has halted for heat needs cooling, not a new card', () => {
   assert.doesNotMatch(remedy, /card|network/);
 });
 
+test('so does one that waits to rejoin, or is degraded', () => {
+  const reason = `waiting for the board to recover: ${HOT}`;
+  assert.match(findingFor({ role: 'waiting', health: 'failed', reason }).remedy, /^improve the/);
+  assert.match(findingFor({ health: 'degraded', reason: HOT }).remedy, /^improve the/);
+});
+
 test('a server that is offline for another reason keeps the general remedy', () => {
   const third = { role: 'offline', health: 'failed', reason: 'its board lost power' } as const;
   assert.match(findingFor(third).remedy, /picket doctor.*if its card is dead/);
