@@ -8,7 +8,7 @@
 import type { ServerSpec } from '../../../common/config/peer-config.ts';
 import type { Timers } from '../../../core/clock.ts';
 import type { Outcome } from '../../../core/elections/election-record.ts';
-import type { Log } from '../../../core/log-sink.ts';
+import { countRefusal, type Log } from '../../../core/log-sink.ts';
 import type { ElectionLog } from '../../../core/zab/election/election-log.ts';
 import { EVENT_KINDS, redact } from './event-format.ts';
 import { EVENTS_MAX, type EventType, type PeerEvent } from './peer-event.ts';
@@ -102,7 +102,7 @@ export class EventLog {
       countRefusal: (attempt) => {
         this.refusals.add(attempt, this.wallMs());
         this.serial += 1;
-        return log;
+        return countRefusal(log, attempt);
       },
     };
   }

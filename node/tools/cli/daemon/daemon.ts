@@ -1,15 +1,17 @@
 /** Startup steps shared by `picket server` and `picket host`. */
 import process from 'node:process';
+import { systemClock } from '../../../common/system/system-clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { handleNonFatalSignals } from '../../../server/main/signals.ts';
 import { createLogger } from '../../../server/runtime/logger.ts';
+import { limitRepeats } from '../../../server/runtime/repeat-limit.ts';
 
 /** Returns the logger, or null after reporting invalid log settings. */
 export function setUpDaemon(): Log | null {
   let log: Log;
   try {
-    log = createLogger();
+    log = limitRepeats(createLogger(), systemClock);
   } catch (error) {
     createLogger({ level: 'error' }).error(errorMessage(error));
     return null;
