@@ -26,6 +26,7 @@ import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
 import { markFullDisk, refuseFullDisk } from './free-space.ts';
 import { mayWriteHistory, openHistory, writeFinalHistory } from './history-wiring.ts';
+import { refuseTakenPorts } from './port-check.ts';
 import { type PreviousRun, readPreviousRun } from './previous-run.ts';
 import { monitorRenames } from './renamed-boards.ts';
 import { startSelfCheck } from './self-check.ts';
@@ -108,6 +109,7 @@ async function serveLocked(
 ): Promise<number> {
   const { config, log, shutdown, manager } = context;
   const history = openHistory(context, previousRun);
+  await refuseTakenPorts(config);
   const audit = config.hasAuditLog ? await openAuditLog() : null;
   exitOnUncaughtError(log, shutdown);
   // While the data loads, an unhandled signal terminates the process immediately. PID 1 in a

@@ -152,6 +152,25 @@ test('a client port that is in use is reported, standalone and in an ensemble', 
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'picket.lock')), 'the lock is released');
 });
 
+test('a start that fails for a port creates no journal segment', async () => {
+  const [busyPort = 0] = await claimPorts(1);
+  const dataDir = path.join(home.dir, 'unwritten');
+  const cases = [
+    [busyPort, [], ExitCode.clientPort],
+    [clientPort, await ensembleLines({ quorumPort: busyPort }), ExitCode.quorumPort],
+    [clientPort, await ensembleLines({ electionPort: busyPort }), ExitCode.electionPort],
+  ] as const;
+  await withPortInUse(busyPort, async () => {
+    for (const [port, lines, exitCode] of cases) {
+      home.configure(port, lines, dataDir);
+      fs.mkdirSync(dataDir, { recursive: true });
+      fs.writeFileSync(path.join(dataDir, 'myid'), '1');
+      assertExit(await home.runToExit(), exitCode, /is in use/);
+      assert.doesNotMatch(fs.readdirSync(dataDir, { recursive: true }).join(), /\.seg/);
+    }
+  });
+});
+
 test('a quorum port or an election port that is in use is reported', async () => {
   const [busyPort = 0] = await claimPorts(1);
   await withPortInUse(busyPort, async () => {
