@@ -8,6 +8,7 @@ trap 'exit 143' TERM INT
 for name in "${!ZOO@}"; do export "$name=${!name//$'\r'/}"; done
 
 RUN_DIR=${PICKET_RUN_DIR:-/run/picket}
+BIN_DIR=${PICKET_BIN_DIR:-/usr/lib/picket/bin}
 OWNER=1000
 
 fail() { # EXIT-CODE MESSAGE
@@ -120,6 +121,14 @@ write_myid() {
 }
 
 [ $# -gt 0 ] || set -- zkServer.sh start-foreground
+# Podman restarts a failed container at once, and Docker within a minute. The variable tells the
+# server which file to delete when it stops on request.
+if [[ $* == *zkServer.sh*start-foreground* && -z ${PICKET_START_RECORD:-} && -w $RUN_DIR ]]; then
+  export PICKET_START_RECORD=$RUN_DIR/starts
+  trap 'rm -f "$PICKET_START_RECORD"; exit 143' TERM INT
+  "$BIN_DIR/restart-backoff.sh" container "$PICKET_START_RECORD" &
+  wait $! || true
+fi
 if [ "${1##*/}" = zkServer.sh ] && [ $EUID -eq 0 ]; then
   as_owner=(setpriv --reuid "$OWNER" --regid "$OWNER" --clear-groups)
   if ! take_over_volumes || ! "${as_owner[@]}" true; then

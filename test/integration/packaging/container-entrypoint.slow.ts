@@ -5,12 +5,15 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { describe, it } from 'node:test';
 import { loadConfig } from '../../../node/common/config/load-config.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
+import { Program } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const SCRIPTS = path.join(REPO_DIR, 'deploy/container');
@@ -23,6 +26,7 @@ function createContainer() {
     fs.writeFileSync(path.join(dir, name), content, { mode: 0o755 });
   write('bin/picket', `#!/bin/sh\nexec '${process.execPath}' '${MAIN}' "$@"\n`);
   write('bin/zkServer.sh', '#!/bin/sh\ncat "$2"\n');
+  write('bin/restart-backoff.sh', '#!/bin/sh\n');
   const image = {
     PATH: `${dir}/bin:/usr/bin:/bin`,
     PICKET_RUN_DIR: `${dir}/run`,
@@ -40,12 +44,41 @@ function createContainer() {
       cwd: dir,
       encoding: 'utf8',
     });
-  return { dir, write, start };
+  const launch = () => new Program('env', [...toWords(image), `${SCRIPTS}/entrypoint.sh`, ...server]);
+  return { dir, write, start, launch };
 }
 
+const toWords = (env: object) => Object.entries(env).map((entry) => entry.join('='));
 const configOf = (text: string) => loadConfig(text, { file: 'zoo.cfg' }).config;
 
 describe("the container's entry point", { skip }, () => {
+  it('delays the start after three failures, but not after a requested stop', async () => {
+    const { dir, write, start, launch } = createContainer();
+    const [port] = await claimPorts(1);
+    const record = `${dir}/run/starts`;
+    write('bin/restart-backoff.sh', fs.readFileSync(`${REPO_DIR}/deploy/bin/restart-backoff.sh`));
+    write('conf/zoo.cfg', `dataDir=${dir}/data\nclientPort=${port}\nadmin.enableServer=false\n`);
+    write('bin/zkServer.sh', '#!/bin/sh\nexit 1\n');
+    for (let attempt = 0; attempt < 3; attempt++) assert.equal(start({}).stderr, '');
+    assert.match(fs.readFileSync(record, 'utf8'), /^2 /);
+
+    const now = Math.floor(os.uptime());
+    write('run/starts', `1000 ${now} 0\n`);
+    const waiting = launch();
+    await waiting.waitFor(/1001 failures in a row; the next start is in (300|2\d\d) s/, 30_000);
+    await waiting.stop('SIGTERM');
+    assert.ok(!fs.existsSync(record));
+
+    // A run of five minutes ends the series.
+    write('run/starts', `${now < 300 ? 0 : 1000} ${Math.max(0, now - 300)} 0\n`);
+    write('bin/zkServer.sh', '#!/bin/sh\nexec picket server "$2"\n');
+    const server = launch();
+    await server.waitFor(/picket is up/, 30_000);
+    if (now >= 300) assert.match(fs.readFileSync(record, 'utf8'), /^0 /);
+    await server.stop('SIGTERM');
+    assert.ok(!fs.existsSync(record));
+  });
+
   it('writes zoo.cfg and myid from the variables, and keeps both afterward', () => {
     const { dir, start } = createContainer();
     const first = start({

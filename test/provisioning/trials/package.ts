@@ -158,9 +158,42 @@ function defineSingleBoardTests(board: Board): void {
   });
 
   it('stops on removal and keeps the data for the next installation', async () => {
+    await board.sh('systemctl enable --now picket-backup.timer');
     await board.sh('dpkg -r picket; test ! -e /usr/lib/picket; ! pgrep -u picket');
     await board.sh('dpkg -i /srv/current.deb; systemctl start picket');
     assert.match(await board.sh('picket cli get /kept'), /^yes$/m);
+    assert.equal(await readUnitProperty(board, 'ActiveState', 'picket-backup.timer'), 'active');
+  });
+
+  it('spaces out the starts of a failing server, but not those that are asked for', async () => {
+    const record = '/run/picket-restarts/picket.service';
+    const awaitLongWait = async (): Promise<void> => {
+      await board.sh(`systemctl restart picket || true; sed -i 's/^[0-9]*/99/' ${record}`);
+      await waitForStatus(board, /^Exited with code 23: .* the next start is in 2\d\d s/);
+    };
+    const takePort = `systemctl stop picket
+      systemd-run --collect -u other python3 -m http.server 2181
+      until (: </dev/tcp/127.0.0.1/2181) 2>/dev/null; do sleep 0.1; done`;
+    await board.sh(`${takePort}; systemctl start picket || true`);
+    await waitForLog(board, 'picket', /3 failures in a row; the next start is in \d s/);
+    await awaitLongWait();
+    assert.match(await board.sh('picket doctor || true'), /exited\s+with\s+code\s+23/);
+    await board.sh('systemctl stop other; timeout 30 picket restart');
+    await board.sh(takePort);
+    await awaitLongWait();
+    // As the playbooks do.
+    await board.sh(`systemctl stop other; systemctl reset-failed picket
+      timeout 30 systemctl start picket`);
+    await board.sh('journalctl --rotate --vacuum-time=1us; systemctl kill -s KILL picket');
+    await waitForLog(board, 'picket', /result 'signal'(?![\s\S]*in a row)[\s\S]*picket is up/);
+  });
+
+  it('also spaces out the starts that fail before the server runs', async () => {
+    const dropIns = '/run/systemd/system/picket.service.d';
+    await board.sh(`mkdir ${dropIns}; printf '[Service]\nReadWritePaths=/absent\n' >${dropIns}/a.conf
+      systemctl daemon-reload; systemctl restart picket || true`);
+    await waitForLog(board, 'picket', /226\/NAMESPACE[\s\S]*3 failures in a row/);
+    await board.sh(`rm -r ${dropIns}; systemctl daemon-reload; systemctl restart picket`);
   });
 
   it('reports a data directory that the unit may not write to', async () => {

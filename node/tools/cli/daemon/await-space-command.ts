@@ -20,7 +20,9 @@ const POLL_MS = 2000;
 /** Testing a quota changes the file system's metadata. */
 const HIDDEN_POLL_MS = 60_000;
 const FIRST_BACKOFF_SECONDS = 15;
-const BACKOFF_SECONDS_MAX = 3600;
+const BACKOFF_SECONDS_MAX = 300;
+/** A server that ran for this long starts a new series of restarts. */
+const STABLE_SECONDS = 3600;
 
 export function runAwaitSpace(file: string): Promise<number> {
   return runCommand('await-space', async () => {
@@ -59,7 +61,7 @@ export function runAwaitSpace(file: string): Promise<number> {
  */
 export function planRestart(last: string, nowSeconds: number) {
   const [atSeconds = 0, backoffSeconds = 0] = last.split(' ').map(Number);
-  const isRecent = backoffSeconds > 0 && nowSeconds - atSeconds < BACKOFF_SECONDS_MAX;
+  const isRecent = backoffSeconds > 0 && nowSeconds - atSeconds < STABLE_SECONDS;
   if (!isRecent) return { dueSeconds: 0, nextBackoffSeconds: FIRST_BACKOFF_SECONDS };
   const nextBackoffSeconds = Math.min(2 * backoffSeconds, BACKOFF_SECONDS_MAX);
   return { dueSeconds: atSeconds + backoffSeconds, nextBackoffSeconds };

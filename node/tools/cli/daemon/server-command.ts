@@ -1,9 +1,12 @@
 /** `picket server FILE`: runs one server in the foreground. */
 
+import fs from 'node:fs';
+import process from 'node:process';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { formatMissingKeys } from '../../../common/config/jvm/flag-warnings.ts';
 import { loadConfigFile } from '../../../common/config/load-config.ts';
 import { setInvocation } from '../../../common/formats/command-text.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
 import { systemClock } from '../../../common/system/system-clock.ts';
 import type { Cancel } from '../../../core/clock.ts';
 import { errorMessage } from '../../../core/system-error.ts';
@@ -35,7 +38,9 @@ export async function runServer(file: string): Promise<number> {
     for (const warning of [...warnings, ...formatMissingKeys(file)]) log.warn(warning);
     if (whitelistWarning !== undefined) log.warn(whitelistWarning);
     if (note !== undefined) log.info(note);
-    return await serve(config, log, packageVersion(), systemClock, manager);
+    const exitCode = await serve(config, log, packageVersion(), systemClock, manager);
+    if (exitCode === ExitCode.ok) endRestartBackoff();
+    return exitCode;
   } catch (error) {
     for (const line of errorMessage(error).split('\n')) log.error(line);
     if (error instanceof ConfigError) for (const warning of error.warnings) log.warn(warning);
@@ -46,6 +51,12 @@ export async function runServer(file: string): Promise<number> {
   } finally {
     stopSizingHeap?.();
   }
+}
+
+/** In a container, deploy/bin/restart-backoff.sh counts a start as failed while its record exists. */
+function endRestartBackoff(): void {
+  const { PICKET_START_RECORD: record } = process.env;
+  if (record) attempt(() => fs.rmSync(record));
 }
 
 function measureSnapshots(directories: DataDirs): number {

@@ -108,10 +108,12 @@ function* stoppedFindings(local: LocalServer, survey: Survey): Findings {
   const exit = unit === undefined ? undefined : describeExit(unit);
   const reasons = [exit?.text, reported && `the other servers report: ${reported}`].filter(Boolean);
   const subject = sid === null ? 'the server on this board' : `server ${sid}, on this board,`;
+  // `start` would join the restart backoff, and wait with it.
+  const verb = unit?.get('ActiveState') === 'activating' ? 'restart' : 'start';
   const start =
     unit === undefined
       ? `start it: ${picket('server')} ${shellQuote(config.file)}`
-      : 'read journalctl -u picket, then start it: sudo systemctl start picket';
+      : `read journalctl -u picket, then start it: sudo systemctl ${verb} picket`;
   const userHint =
     user?.isGuessed && user.uid === 0
       ? ' (if the server does not run as root, run doctor again with --user)'

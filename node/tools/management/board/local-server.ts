@@ -5,7 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
-import { statOf } from '../../../common/formats/optional-files.ts';
+import { readOrEmpty, statOf } from '../../../common/formats/optional-files.ts';
 import { KERNEL_LOCK_NAME, MY_ID_FILE_NAME, SNAPSHOTS_NAME } from '../../../storage/log/layout.ts';
 import { lockOwner } from '../../../storage/log/lock/lock-file.ts';
 import { CommandError } from '../command/command-error.ts';
@@ -43,7 +43,9 @@ const PROGRAM_TIMEOUT_MS = 10_000;
 const SYSTEM_FOLDERS = ['/usr/sbin', '/sbin'];
 const UNIT_PROPERTIES =
   'ExecStart,User,ActiveState,UnitFileState,ExecMainCode,ExecMainStatus,Result,ProtectSystem,' +
-  'StateDirectory,ReadWritePaths';
+  'StateDirectory,ReadWritePaths,SubState';
+/** deploy/bin/restart-backoff.sh saves the properties of the last failure here. */
+const LAST_EXIT_FILE = `/run/picket-restarts/${SERVER_UNIT}.exit`;
 
 /** Throws CommandError if there is no user `userName`. */
 export function findLocalServer(
@@ -83,7 +85,8 @@ export function nameOfUser(uid: number): string {
 function readUnit(file: string): Unit | undefined {
   if (!fs.existsSync('/run/systemd/system')) return undefined;
   const { text } = querySystemd('show', SERVER_UNIT, `--property=${UNIT_PROPERTIES}`);
-  const lines = text.matchAll(/^(\w+)=(.*)$/gm);
+  const lastExit = /^SubState=start-pre$/m.test(text) ? readOrEmpty(LAST_EXIT_FILE) : '';
+  const lines = `${text}\n${lastExit}`.matchAll(/^(\w+)=(.*)$/gm);
   const unit = new Map(Array.from(lines, ([, name = '', value = '']) => [name, value]));
   return unit.get('ExecStart')?.includes(` ${path.resolve(file)} `) ? unit : undefined;
 }

@@ -27,6 +27,9 @@ export async function systemctl(
   const run = promisify(execFile);
   const installed = units.filter((unit) => querySystemd('cat', unit).isOk);
   const now = action === 'enable' || action === 'disable' ? ['--now'] : [];
+  // This ends the restart backoff, for which a start would wait.
+  for (const unit of action === 'start' || action === 'enable' ? installed : [])
+    if (querySystemd('is-active', unit).text === 'activating') querySystemd('reset-failed', unit);
   try {
     await run('systemctl', [action, ...now, ...installed], { timeout: timeoutMs });
     // The board may be unplugged next, and systemctl does not flush its links.
