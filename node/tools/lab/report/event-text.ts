@@ -24,7 +24,8 @@ export function describeEvent(event: RunEvent): string {
 
 /** Whether the event appears in the short event list. */
 export function isKeyEvent(event: RunEvent): boolean {
-  if (event.type === 'board') return event.state === 'leading' || isUnrequestedExit(event);
+  if (event.type === 'board')
+    return (event.state === 'leading' && event.detail !== 'deposed') || isUnrequestedExit(event);
   if (event.type === 'client') return event.state === 'expired';
   return event.type !== 'phase';
 }
@@ -35,6 +36,7 @@ export function isUnrequestedExit(event: RunEvent): boolean {
 }
 
 export function stateText({ state, detail }: EventOf<'board'>): string {
+  if (detail === 'deposed') return 'still claims to lead';
   return state === 'silent' && detail === 'starting' ? 'is starting' : BOARD_STATE_LABELS[state];
 }
 

@@ -62,6 +62,12 @@ export class BoardStates {
     return status?.zxid !== undefined && status.requestedMs >= sinceMs;
   }
 
+  /** Whether the board claims to lead an earlier epoch than the leader, as after a freeze. */
+  isDeposed(sid: number): boolean {
+    const { state, zxid = 0 } = this.statuses.get(sid) ?? {};
+    return state === 'leading' && this.hasLeaderAfter(sid, zxid);
+  }
+
   lastContact(sid: number): Contact | undefined {
     return this.contacts.get(sid);
   }
@@ -153,7 +159,8 @@ export class BoardStates {
     const knownEpoch = this.statuses.get(sid)?.event.epoch;
     const isReelected = knownEpoch !== undefined && knownEpoch !== epochOf(zxid);
     if (isReelected && !this.isFrozen) this.statuses.delete(sid);
-    this.setState(sid, role ?? 'looking', nowMs);
+    const isDeposed = role === 'leading' && this.hasLeaderAfter(sid, zxid);
+    this.setState(sid, role ?? 'looking', nowMs, isDeposed ? 'deposed' : undefined);
     const status = this.statuses.get(sid);
     if (status === undefined || !isServingRole(role) || this.isFrozen) return;
     // Until its first commit, a new leader reports a zxid from the previous epoch, so record its
@@ -163,6 +170,13 @@ export class BoardStates {
     if (role === 'leading' && hasCommitted) status.event.epoch = epochOf(zxid);
     status.requestedMs = requestedMs;
     status.zxid = zxid;
+  }
+
+  private hasLeaderAfter(sid: number, zxid: Zxid): boolean {
+    return [...this.statuses].some(
+      ([other, it]) =>
+        other !== sid && it.state === 'leading' && epochOf(it.zxid ?? 0) > epochOf(zxid),
+    );
   }
 
   private setState(board: number, state: BoardState, atMs: number, detail?: string): void {

@@ -87,7 +87,8 @@ function createWriteNarrator({ clock, recorder, outages }: RunState): () => void
     for (const request of recorder.requests.slice(seenCount)) {
       if (request.type !== 'write' || request.outcome !== 'ok') continue;
       const { endMs } = spanOf(request);
-      const isOutage = period?.toMs === Number.POSITIVE_INFINITY;
+      // A write without a majority shows that a board is back, before a poll does.
+      const isOutage = period?.toMs === Number.POSITIVE_INFINITY && period.hasMajority;
       if (isPaused || (isOutage && period !== narrated && request.atMs > period.confirmedMs)) {
         const without = isOutage ? ` without ${boardsText(period.sids)}` : '';
         const pause = isPaused ? `, after a pause of ${formatElapsed(endMs - lastWriteMs)}` : '';

@@ -8,8 +8,9 @@ import { OUTAGES } from '../boards/faults.ts';
 import { votersOf } from '../guarantees/observations.ts';
 import { BOARD_STATE_LABELS, capitalize, formatElapsed, pluralize } from '../report/format.ts';
 import { eventsOf } from '../report/spans.ts';
+import { spanOf } from '../report/waits.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { type BoardStates, OUTAGE_MS_MIN } from './board-states.ts';
+import { type BoardStates, OUTAGE_MS_MIN, RETURN_LAG_MS } from './board-states.ts';
 import { boardsText } from './fault-text.ts';
 import type { InjectedFault } from './injected-fault.ts';
 import type { Recorder } from './recorder.ts';
@@ -102,14 +103,20 @@ export class Outages {
     const [contact, outage] = [states.lastContact(sid), this.open.get(sid)];
     if (contact === undefined) return;
     if (outage !== undefined && contact.requestedMs > outage.fromMs) {
+      if (states.isDeposed(sid)) return;
       const atMs = clock.nowMs();
-      const text = `Board ${sid} is back after ${formatElapsed(atMs - outage.fromMs)}`;
+      const after = `after ${formatElapsed(atMs - outage.fromMs)}`;
+      const isServing = states.isServing(sid);
+      const text = isServing
+        ? `${this.rejoinText(sid)}, ${after}`
+        : `Board ${sid} is back ${after}`;
       recorder.add({ type: 'repair', id: outage.id, text });
       this.open.delete(sid);
-      this.returning.add(sid);
+      if (!isServing) this.returning.add(sid);
       this.startPeriod(atMs);
     } else if (outage === undefined && states.isGone(sid)) {
       if (this.switching.includes(sid) || this.downByStepMs(sid) !== undefined) return;
+      if (this.isDisproved(sid, contact.requestedMs)) return;
       // The last response is the start, so that the outage never comes after its effects.
       const [id, fromMs] = [recorder.nextFaultId(), contact.requestedMs];
       const subject = capitalize(boardsText([sid], contact.state === 'leading' ? sid : undefined));
@@ -122,6 +129,22 @@ export class Outages {
       this.open.set(sid, { id, fromMs });
       this.startPeriod(fromMs);
     }
+  }
+
+  /** Writes need a majority, so while they succeed, the polls of a board that it needs are slow. */
+  private isDisproved(sid: number, seenMs: number): boolean {
+    const { clock, recorder, states } = this.run;
+    if (states.stateOf(sid) === 'stopped') return false;
+    if (this.countVoters([...this.offline, sid]).isMajority) return false;
+    const write = recorder.requests.findLast((it) => it.type === 'write' && it.outcome === 'ok');
+    if (write === undefined) return false;
+    const lostMs = Math.max(seenMs, ...this.offline.map((it) => this.lastSeenMs(it)));
+    const isRecent = clock.nowMs() - spanOf(write).endMs < RETURN_LAG_MS;
+    return isRecent && write.atMs > lostMs + OUTAGE_MS_MIN / 2;
+  }
+
+  private rejoinText(sid: number): string {
+    return `Board ${sid} has rejoined, and ${BOARD_STATE_LABELS[this.run.states.stateOf(sid)]}`;
   }
 
   private startPeriod(atMs: number): void {
@@ -161,8 +184,8 @@ export class Outages {
       this.isMajorityLost = true;
     }
     for (const sid of [...this.returning].filter((it) => states.isServing(it))) {
-      const text = `Board ${sid} has rejoined, and ${BOARD_STATE_LABELS[states.stateOf(sid)]}`;
-      recorder.add({ type: 'effect', effect: 'rejoined', text });
+      if (states.isDeposed(sid)) continue;
+      recorder.add({ type: 'effect', effect: 'rejoined', text: this.rejoinText(sid) });
       this.returning.delete(sid);
     }
   }
