@@ -5,7 +5,12 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { NODE_RED, softwareMissing } from '../../helpers/interop/software.ts';
-import { readRetained, startMosquitto } from '../../helpers/mqtt/mqtt.ts';
+import {
+  MOSQUITTO_PROGRAM,
+  readRetained,
+  retain,
+  startMosquitto,
+} from '../../helpers/mqtt/mqtt.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { settingsOf } from '../../helpers/repository/page-settings.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
@@ -28,10 +33,11 @@ const ensemble = await PicketEnsemble.start(3, {
 const dir = tempDir();
 const [adminPort = 0] = await claimPorts(1);
 const nodeRed = startNodeRed(broker.port);
+let restartedBroker: Program | undefined;
 after(async () => {
   await nodeRed.stop();
   await ensemble.stop();
-  await broker.stop();
+  await (restartedBroker ?? broker).stop();
 });
 await nodeRed.waitFor(/Connected to broker/, WAIT_MS);
 
@@ -51,6 +57,24 @@ test('the switch sets the znode, and shows what other clients write', async (t) 
   await client.setData(LAMP, 'on');
   await nodeRed.waitFor(/\[debug:Lamp\]\s+on$/m, WAIT_MS);
   assert.deepEqual(await readRetained(broker.url, 'picket/set/#'), new Map());
+});
+
+test('a restart of the broker raises no alert', async () => {
+  const isServing = async (): Promise<boolean> => {
+    const states = await readRetained(broker.url, 'picket/peer/+/state');
+    return [...states.values()].filter((it) => /"(leading|following)"/.test(it)).length === 3;
+  };
+  await until('all servers at the broker', WAIT_MS, isServing);
+  // Mosquitto publishes a will at its shutdown only to clients that it has not closed yet.
+  await retain(broker.url, 'picket/peer/1/state', '{"state":"offline","sid":1}');
+  await until('the correction', WAIT_MS, isServing);
+  await broker.stop();
+  const file = path.join(dir, 'mosquitto.conf');
+  fs.writeFileSync(file, `listener ${broker.port} 127.0.0.1\nallow_anonymous true\n`);
+  restartedBroker = new Program(MOSQUITTO_PROGRAM ?? '', ['-c', file]);
+  await nodeRed.waitFor(/Connected to broker/, WAIT_MS);
+  await until('all servers at the broker', WAIT_MS, isServing);
+  assert.doesNotMatch(nodeRed.output, /Board \d is/);
 });
 
 test('each failed board raises one alert, also when no leader is left', async () => {
