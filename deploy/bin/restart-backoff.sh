@@ -4,6 +4,7 @@
 #
 #   restart-backoff.sh start UNIT       ExecStartPre: waits until the next start is due
 #   restart-backoff.sh stopped UNIT     ExecStopPost: saves the exit status, which a start resets
+#   restart-backoff.sh retry UNIT       starts UNIT until systemd can set it up
 #   restart-backoff.sh container FILE   as start; the server deletes FILE when it stops on request
 set -u
 
@@ -57,13 +58,29 @@ await_start() {
   echo "$failures $now ${restarts:-0}" >"$record"
 }
 
+# The exit codes are systemd's own, as in the units' RestartPreventExitStatus.
+has_failed_setup() {
+  systemctl --quiet is-failed "$unit" &&
+    systemctl show --value -p ExecMainStatus "$unit" | grep -Eqx '216|217|226|233|238'
+}
+
+retry() {
+  gap=2
+  while has_failed_setup && sleep $gap && has_failed_setup; do
+    systemctl start "$unit" 2>/dev/null
+    gap=$((2 * gap < GAP_SECONDS_MAX ? 2 * gap : GAP_SECONDS_MAX))
+  done
+}
+
 if [ "$1" = container ]; then
   unit='' record=$2
 else
   unit=$2 record=$STATE_DIR/$2
   mkdir -p $STATE_DIR
 fi
-if [ "$1" != stopped ]; then
+if [ "$1" = retry ]; then
+  retry
+elif [ "$1" != stopped ]; then
   trap 'rm -f "$record"; exit 0' TERM INT
   await_start
 elif [ "$SERVICE_RESULT" != success ] || [ "${EXIT_STATUS-}" = 26 ]; then

@@ -23,6 +23,7 @@ const COPIED_FILES: ReadonlyArray<readonly [string, string, number?]> = [
   ['usr/lib/systemd/system/picket.service', 'systemd/picket.service'],
   ['usr/lib/systemd/system/picket-host.service', 'systemd/picket-host.service'],
   ['usr/lib/systemd/system/picket-space.service', 'systemd/picket-space.service'],
+  ['usr/lib/systemd/system/picket-retry@.service', 'systemd/picket-retry@.service'],
   ['usr/lib/systemd/system/picket-backup.service', 'systemd/picket-backup.service'],
   ['usr/lib/systemd/system/picket-backup.timer', 'systemd/picket-backup.timer'],
   ['usr/lib/sysusers.d/picket.conf', 'debian/files/sysusers.conf'],

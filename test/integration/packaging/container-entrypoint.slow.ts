@@ -44,7 +44,8 @@ function createContainer() {
       cwd: dir,
       encoding: 'utf8',
     });
-  const launch = () => new Program('env', [...toWords(image), `${SCRIPTS}/entrypoint.sh`, ...server]);
+  const launch = () =>
+    new Program('env', [...toWords(image), `${SCRIPTS}/entrypoint.sh`, ...server]);
   return { dir, write, start, launch };
 }
 

@@ -192,8 +192,14 @@ function defineSingleBoardTests(board: Board): void {
     const dropIns = '/run/systemd/system/picket.service.d';
     await board.sh(`mkdir ${dropIns}; printf '[Service]\nReadWritePaths=/absent\n' >${dropIns}/a.conf
       systemctl daemon-reload; systemctl restart picket || true`);
-    await waitForLog(board, 'picket', /226\/NAMESPACE[\s\S]*3 failures in a row/);
-    await board.sh(`rm -r ${dropIns}; systemctl daemon-reload; systemctl restart picket`);
+    await waitForOutput(board, 'pgrep -ax sleep', /sleep 8$/m);
+    assert.equal(await readUnitProperty(board, 'ExecMainStatus'), '226');
+    await board.sh('systemctl stop picket; ! pgrep -x sleep');
+    await board.sh(
+      'systemctl start picket || true; systemctl restart picket || true; mkdir /absent',
+    );
+    await waitForStatus(board, /^Serving standalone$/);
+    await board.sh(`rm -r ${dropIns}; systemctl daemon-reload`);
   });
 
   it('reports a data directory that the unit may not write to', async () => {
