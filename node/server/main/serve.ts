@@ -14,6 +14,7 @@ import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { openDataDirs } from '../../storage/log/data-dir.ts';
 import { DiskFullError, explainOwnership } from '../../storage/log/errors.ts';
+import type { JournalOptions } from '../../storage/log/journal/journal.ts';
 import type { DirectoryLock } from '../../storage/log/lock/lock-file.ts';
 import { OsDisk } from '../../storage/log/os-disk.ts';
 import { EventLog } from '../admin/events/event-log.ts';
@@ -44,6 +45,7 @@ import {
 const STOP_TIMEOUT_MS = 10_000;
 /** A journal flush that takes this long is considered hung. */
 const STALLED_MS = 60_000;
+const SHORT_RUN_MS = 3_600_000;
 
 /**
  * Resolves to the exit code when the server has stopped. `version` is the package version. Tests
@@ -76,7 +78,16 @@ export async function serve(
   });
   try {
     const events = new EventLog();
-    const context = { config, version, boardClock, manager, faults, shutdown, events };
+    const journal = { ...config.journal, ...journalOptionsAfter(previousRun) };
+    const context = {
+      config: { ...config, journal },
+      version,
+      boardClock,
+      manager,
+      faults,
+      shutdown,
+      events,
+    };
     return await serveLocked(
       { ...context, log: events.wrap(log), disk: new OsDisk(), startedAtMs: performance.now() },
       previousRun,
@@ -91,6 +102,10 @@ export async function serve(
     // Force the exit, or a leaked handle could keep this process alive and its directories locked.
     scheduleExit();
   }
+}
+
+function journalOptionsAfter(run: PreviousRun | null): Pick<JournalOptions, 'hasCrashedEarly'> {
+  return { hasCrashedEarly: run?.end === 'crash' && run.endMs - run.startMs < SHORT_RUN_MS };
 }
 
 function lockDataDirs(config: PeerConfig, log: Log): DirectoryLock {

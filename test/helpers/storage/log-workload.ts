@@ -37,7 +37,9 @@ export function recoverSmall(
   onFailed: (error: Error) => void = (error) => assert.fail(error),
   seed = 0,
 ): Recovered {
-  return recoverJournal(options(disk, { ...SMALL, ...LAYOUTS[seed % LAYOUTS.length], onFailed }));
+  const layout = LAYOUTS[seed % LAYOUTS.length];
+  const hasCrashedEarly = Math.floor(seed / LAYOUTS.length) % 2 === 1;
+  return recoverJournal(options(disk, { ...SMALL, ...layout, hasCrashedEarly, onFailed }));
 }
 
 export class Workload {

@@ -69,6 +69,8 @@ export interface JournalOptions extends JournalLocation {
   readonly onBatch?: (report: BatchReport) => void;
   /** The size of a segment file, a multiple of the block size. */
   readonly segmentBytes?: number;
+  /** The last run crashed early. If that repeats, each start must not zero-fill a whole segment. */
+  readonly hasCrashedEarly?: boolean;
   readonly blockBytes?: number;
   /**
    * Lets a batch share a block with the previous one. Unsafe on SD cards, where power loss during a

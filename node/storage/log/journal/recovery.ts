@@ -148,7 +148,7 @@ function startSegment(
   first: FirstBatch,
   existing: Pick<JournalReadResult, 'segments' | 'unusedSeqs' | 'previousKey' | 'state'>,
   damagedFiles: readonly string[] = [],
-): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares' | 'version'> {
+): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares' | 'version' | 'grows'> {
   const { disk, directory, sid, newSeed } = options;
   const { segments, unusedSeqs, previousKey } = existing;
   const layout = blockLayoutOf(options);
@@ -161,9 +161,12 @@ function startSegment(
     if (error !== null) throw error;
   };
   const version = segmentVersionOf(existing.state);
-  const identity = { version, sid, seq, seed: newSeed(), fileBytes: segmentBytes };
+  // A file that grows reserves no space, and a spare costs nothing to reuse.
+  const grows =
+    options.hasCrashedEarly === true && spares.length === 0 && !isLowOnSpace(options, 0);
+  const identity = { version, sid, seq, seed: newSeed(), fileBytes: grows ? 0 : segmentBytes };
   const image = buildSegment(identity, layout, first);
-  pool.createSegment(image, false, (error, file) => {
+  pool.createSegment(image, grows, (error, file) => {
     throwOnError(error);
     file?.closeSync();
   });
@@ -179,6 +182,7 @@ function startSegment(
   return {
     file: disk.openSync(path.join(directory, segmentName(seq)), 'durable'),
     chain: image.chain,
+    grows,
     version,
     segments: [
       ...segments,

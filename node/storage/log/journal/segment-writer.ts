@@ -51,6 +51,8 @@ export interface SegmentWriterStart {
   /** Open for durable writes. */
   readonly file: DiskFile;
   readonly chain: ChainState;
+  /** The open file is not preallocated. */
+  readonly grows: boolean;
   /** The format version of the open segment. */
   readonly version: number;
   /** Oldest first; the last one is open. */
@@ -119,7 +121,7 @@ export class SegmentWriter {
     this.nextVersion = start.version;
     // The file exceeds `segmentBytes` if its first batch was larger than a segment.
     this.allocatedEnd = Math.max(
-      options.segmentBytes,
+      start.grows ? 0 : options.segmentBytes,
       alignUp(start.chain.offset, options.blockBytes),
     );
   }
