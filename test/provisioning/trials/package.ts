@@ -190,7 +190,8 @@ function defineSingleBoardTests(board: Board): void {
 
   it('also spaces out the starts that fail before the server runs', async () => {
     const dropIns = '/run/systemd/system/picket.service.d';
-    await board.sh(`mkdir ${dropIns}; printf '[Service]\nReadWritePaths=/absent\n' >${dropIns}/a.conf
+    await board.sh(`mkdir ${dropIns}
+      printf '[Service]\nReadWritePaths=/absent\n' >${dropIns}/a.conf
       systemctl daemon-reload; systemctl restart picket || true`);
     await waitForOutput(board, 'pgrep -ax sleep', /sleep 8$/m);
     assert.equal(await readUnitProperty(board, 'ExecMainStatus'), '226');
