@@ -58,6 +58,8 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
           echo failed >${dir}/state; ${command} && echo inactive >${dir}/state; exit ;;
         show*ActiveState*picket-backup.service) exec cat ${dir}/state ;;
         'is-enabled picket-backup.timer') cat ${dir}/timer; grep -qx enabled ${dir}/timer; exit ;;
+        'is-active picket-backup.timer') [ -e ${dir}/stopped ] && echo inactive || echo active; exit ;;
+        'start picket-backup.timer') exec rm ${dir}/stopped ;;
         'enable --now picket-backup.timer') echo enabled >${dir}/timer ;;
         disable*picket-backup.timer*) echo disabled >${dir}/timer ;;
         esac; PATH=\${PATH#*:} exec systemctl "$@"`,
@@ -88,6 +90,15 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
     assert.equal(backups().length, 2);
     assert.equal(sh(`cat ${SETTINGS}`), DEFAULT_SETTINGS);
     assert.doesNotMatch(doctor(), /backups are off/);
+  });
+
+  it('are resumed as doctor says, if the timer is enabled but stopped', (t) => {
+    t.after(() => sh('rm -f stopped; echo disabled >timer'));
+    sh('echo enabled >timer; touch stopped');
+    const [, remedy = 'false'] =
+      /^warning: .* is enabled, but not running.*\n.*: sudo (.*)/m.exec(doctor()) ?? [];
+    sh(remedy);
+    assert.doesNotMatch(doctor(), /is enabled, but not running/);
   });
 
   it("keep the user's own options", (t) => {

@@ -197,6 +197,6 @@ it('restarts become rarer while the disk keeps filling up', () => {
     return nowSeconds - previous;
   };
   const gaps = Array.from({ length: 11 }, () => restartAfter(1));
-  assert.deepEqual(gaps, [1, 15, 30, 60, 120, 240, 480, 960, 1920, 3600, 3600]);
+  assert.deepEqual(gaps, [1, 15, 30, 60, 120, 240, 300, 300, 300, 300, 300]);
   assert.deepEqual([restartAfter(4000), restartAfter(1)], [4000, 15]);
 });

@@ -36,6 +36,10 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
   const hasFailed = hasTimer && !wasSkipped && hasUnitFailed();
   if (wasSkipped) yield* skippedFindings(views.get(config.sid)?.ensembleId);
   if (hasFailed) yield finding('warning', 'backup', "this board's last backup failed", OWN_REMEDY);
+  if (hasTimer && /^(inactive|failed)$/.test(querySystemd('is-active', BACKUP_TIMER).text)) {
+    const text = 'the backup timer is enabled, but not running, so it takes no backups';
+    yield finding('warning', 'backup', text, `sudo systemctl start ${BACKUP_TIMER}`);
+  }
   const timesBySid = new Map<number, BackupTimes>();
   const stored = config.dataDir === '' ? undefined : readLastBackup(config.dataDir);
   if (stored?.seconds) timesBySid.set(config.sid, stored);
