@@ -47,7 +47,7 @@ const BACKOFF_MS_MIN = 1000;
 const BACKOFF_MS_MAX = 300_000;
 /** After this much uptime, a failure counts as unrelated to the last one and resets the backoff. */
 const STABLE_MS = 300_000;
-/** Each check of the lock starts a program, so an invisible holder is checked less and less often. */
+/** Each check of the lock starts a program, so a lasting holder is checked less often. */
 const HOLDER_POLL_MS_MAX = 60_000;
 
 export class ServerLauncher {

@@ -42,7 +42,7 @@ export const KNOWN_MODELS: readonly BoardModel[] = MODELS.map(([, known]) => kno
 const PORTABLE = /^(?:laptop|convertible|tablet|handset|watch)/;
 /** Many device trees have no `chassis-type`. Facebook's servers and WD's My Book are no laptops. */
 const PORTABLE_MODEL = /(?<!face|my ?)book|laptop|tablet|thinkpad|yoga|surface/i;
-/** Such as QEMU's `linux,dummy-virt` and `riscv-virtio,qemu`, Xen's guests, and Arm's simulators. */
+/** QEMU's `linux,dummy-virt` and `riscv-virtio,qemu`, Xen's guests, and Arm's simulators. */
 const VIRTUAL_MODEL = /\bvirt(?:ual|\b)|qemu|^xenvm|\bfvp\b|^rtsm|^foundation-v8|simulator/i;
 
 /** `text` is the board's model string, or null if it has none. */

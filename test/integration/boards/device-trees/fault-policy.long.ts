@@ -1,4 +1,4 @@
-/** The fault policy on every device tree in Debian's ARM kernels, and the manual's count of them. */
+/** The fault policy on every device tree of Debian's ARM kernels, and the manual's counts. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -14,7 +14,7 @@ import { decodeTree, type TreeNode } from './flat-tree.ts';
 import { fetchDeviceTrees, type Kernel } from './kernel-packages.ts';
 import { type KernelZone, sysfsOf, throttlesCpu, zonesOf } from './thermal-zones.ts';
 
-/** `row` is its row in the manual. Backports have newer boards, but change too often for a count. */
+/** `row` is its row in the manual. Backports have newer boards, but change too often to count. */
 const KERNELS: readonly (Kernel & { readonly row?: string })[] = [
   { suite: 'trixie', architecture: 'arm64', flavor: 'arm64', row: 'arm64' },
   { suite: 'trixie', architecture: 'armhf', flavor: 'armmp', row: 'armhf' },

@@ -75,7 +75,7 @@ class Fixture {
 }
 
 describe('the board monitor', () => {
-  it('does not fill the log for a signal that flaps, but logs a fault on the next day', async () => {
+  it('limits the log of a flapping signal, but logs a fault on the next day', async () => {
     const fixture = new Fixture();
     const flap = async (): Promise<void> => {
       await fixture.poll({ action: 'observe' });
