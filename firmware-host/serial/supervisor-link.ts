@@ -6,7 +6,7 @@
  */
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import { limitRepeats } from '../../node/core/repeat-limited-log.ts';
+import { limitRepeats } from '../../node/core/repeat-limit.ts';
 import { withDeviceLock } from './device-queue.ts';
 import { encodeFrame, FrameReader } from './frames.ts';
 import {

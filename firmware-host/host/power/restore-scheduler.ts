@@ -9,7 +9,7 @@ import path from 'node:path';
 import { fieldsOf, isInteger } from '../../../node/common/formats/json.ts';
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
-import { limitRepeats } from '../../../node/core/repeat-limited-log.ts';
+import { limitRepeats } from '../../../node/core/repeat-limit.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import { POWER_FILE_NAME } from '../../../node/storage/log/layout.ts';

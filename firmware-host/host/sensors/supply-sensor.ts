@@ -7,7 +7,7 @@ import type { SupplyConfig } from '../../../node/common/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';
-import { limitRepeats } from '../../../node/core/repeat-limited-log.ts';
+import { limitRepeats } from '../../../node/core/repeat-limit.ts';
 import { ALARM_CONFIRM_COUNT } from '../../signals/signal.ts';
 import {
   type AgentReading,

@@ -170,7 +170,7 @@ describe('a UPS service', () => {
     assert.equal((await readingTexts())[0], 'mains known: present');
     for (let round = 0; round < 30; round += 1)
       for (const text of ['ERR DATA-STALE', 'OL']) await pollWithStatus(text);
-    assert.equal(log.count(/responds again/), 10);
+    assert.equal(log.count(/^info.*responds again/), 20);
   });
 
   for (const garbage of [

@@ -18,7 +18,7 @@ import type { DataStatus } from '../../../core/boards/self-care.ts';
 import { toleratedFailures } from '../../../core/boards/spare.ts';
 import type { Cancel, Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
-import { limitRepeats } from '../../../core/repeat-limited-log.ts';
+import { limitRepeats } from '../../../core/repeat-limit.ts';
 import type { Input } from '../../../core/zab/inputs.ts';
 import type { Role } from '../../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../../core/zab/peer.ts';

@@ -5,13 +5,13 @@ import type { Log } from '../../../core/log-sink.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { handleNonFatalSignals } from '../../../server/main/signals.ts';
 import { createLogger } from '../../../server/runtime/logger.ts';
-import { limitRepeats } from '../../../server/runtime/repeat-limit.ts';
+import { limitWarnings } from '../../../core/repeat-limit.ts';
 
 /** Returns the logger, or null after reporting invalid log settings. */
 export function setUpDaemon(): Log | null {
   let log: Log;
   try {
-    log = limitRepeats(createLogger(), systemClock);
+    log = limitWarnings(createLogger(), systemClock);
   } catch (error) {
     createLogger({ level: 'error' }).error(errorMessage(error));
     return null;

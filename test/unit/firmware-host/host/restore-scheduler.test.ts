@@ -84,12 +84,12 @@ describe('off timers', () => {
     assert.deepEqual([restored, scheduler.remainingTime(2)], [[2], null]);
   });
 
-  it('log a lasting failure ten times, and then every ten minutes', async () => {
+  it('log a lasting failure 20 times, and then every ten minutes', async () => {
     const [clock, log] = [new VirtualClock(), new RecordingLog()];
     createScheduler(clock, log).record(2, 1, false);
     isRelayReachable = false;
     for (let ms = 0; ms < 65 * MINUTE_MS; ms += 5000) await advance(clock, 5000);
-    assert.equal(log.count(/cannot restore power/), 16);
+    assert.equal(log.count(/^(?!debug).*cannot restore power/), 26);
   });
 
   it('leave restoring the power to a device that has a timer', async () => {

@@ -82,11 +82,11 @@ describe('the board monitor', () => {
       await fixture.poll(null);
     };
     for (let round = 0; round < 50; round += 1) await flap();
-    assert.equal(fixture.log.lines.length, 20);
+    assert.equal(fixture.log.count(/^(?!debug)/), 40);
     fixture.clock.time.runFor(86_400_000);
     await setImmediate();
     for (let round = 0; round < 3; round += 1) await flap();
-    assert.equal(fixture.log.lines.length, 26);
+    assert.equal(fixture.log.count(/^(?!debug)/), 46);
   });
 
   it('halts for a current fault, but not for one that has passed', async () => {

@@ -2,15 +2,15 @@
  * Bounds the log of a fault that stays for months, such as a client with a wrong password. Each
  * message may appear in a burst, and then at a low rate, with the number of lines left out.
  */
-import type { Clock } from '../../core/clock.ts';
-import type { Log } from '../../core/log-sink.ts';
+import type { Timers } from './clock.ts';
+import type { Log } from './log-sink.ts';
 
 const BURST_LINES = 20;
 const INTERVAL_MS = 600_000;
 const MESSAGES_MAX = 1000;
 const KEY_CHARS_MAX = 300;
-/** Source ports, ids, sizes and durations vary between repeats. Addresses and server ids do not. */
-const VARYING = /0x[\da-f]+|[\d.]+ (?:[KMG]i?B|bytes|ms|s|min|h)\b|\d{4,}/g;
+/** Source ports, ids, sizes and readings vary between repeats. Addresses and server ids do not. */
+const VARYING = /0x[\da-f]+|[\d.]+ (?:[KMG]i?B|bytes|ms|s|min|h|°C|V)\b|\d{4,}/g;
 
 interface Repeats {
   /** When a whole burst is allowed again. */
@@ -18,15 +18,22 @@ interface Repeats {
   omitted: number;
 }
 
-/** Limits warnings, errors and refusals. The lines left out are logged at the level `debug`. */
-export function limitRepeats(log: Log, clock: Pick<Clock, 'monotonicMs'>): Log {
+/** For a whole process, whose other `info` lines record progress, such as each election. */
+export function limitWarnings(log: Log, timers: Pick<Timers, 'nowMs'>): Log {
+  const limited = limitRepeats(log, timers);
+  const info: Log['info'] = (message, fields) => log.info(message, fields);
+  return { ...limited, info, countRefusal: () => limited };
+}
+
+/** For a part that also reports each recovery. The lines left out get the level `debug`. */
+export function limitRepeats(log: Log, timers: Pick<Timers, 'nowMs'>): Log {
   const byKey = new Map<string, Repeats>();
   const limit =
     (level: 'info' | 'warn' | 'error'): Log['warn'] =>
     (message, fields) => {
-      const { sid = '' } = fields ?? {};
-      const key = `${sid} ${message.slice(0, KEY_CHARS_MAX).replace(VARYING, '#')}`;
-      const nowMs = clock.monotonicMs();
+      const { sid = '', reason = '' } = fields ?? {};
+      const key = `${sid} ${`${message} ${reason}`.slice(0, KEY_CHARS_MAX).replace(VARYING, '#')}`;
+      const nowMs = timers.nowMs();
       const repeats = byKey.get(key) ?? { restedMs: nowMs, omitted: 0 };
       // Forget the least recent message first.
       byKey.delete(key);
@@ -41,8 +48,6 @@ export function limitRepeats(log: Log, clock: Pick<Clock, 'monotonicMs'>): Log {
       Object.assign(repeats, { restedMs, omitted: 0 });
       log[level](message, omitted === 0 ? fields : { ...fields, omitted });
     };
-  const limited = { ...log, warn: limit('warn'), error: limit('error') };
-  // Other `info` lines record progress, such as each snapshot and each election.
-  const refusals = { ...limited, info: limit('info') };
-  return { ...limited, countRefusal: () => refusals };
+  const debug: Log['debug'] = (message, fields) => log.debug(message, fields);
+  return { debug, info: limit('info'), warn: limit('warn'), error: limit('error') };
 }

@@ -1,24 +1,24 @@
 /** The bound on repeated log lines. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countRefusal, type Log } from '../../../../node/core/log-sink.ts';
-import { EventLog } from '../../../../node/server/admin/events/event-log.ts';
-import { limitRepeats } from '../../../../node/server/runtime/repeat-limit.ts';
+import { countRefusal, type Log } from '../../../node/core/log-sink.ts';
+import { EventLog } from '../../../node/server/admin/events/event-log.ts';
+import { limitWarnings } from '../../../node/core/repeat-limit.ts';
 
 const DAY_SECONDS = 86_400;
 
 function createLog() {
-  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs };
+  const clock = { ms: 0, nowMs: () => clock.ms };
   const lines: Record<string, unknown>[] = [];
   const write: Log['warn'] = (message, fields) => void lines.push({ message, ...fields });
   const sink = { debug: () => undefined, info: write, warn: write, error: write };
-  return { clock, lines, log: new EventLog().wrap(limitRepeats(sink, clock)) };
+  return { clock, lines, log: new EventLog().wrap(limitWarnings(sink, clock)) };
 }
 
 test('a client that is refused every second costs 163 lines a day, which count the rest', () => {
   const { clock, lines, log } = createLog();
   const attempt = { cause: 'clientHandshake', address: '192.0.2.1', reason: '' } as const;
-  for (let second = 0; second < DAY_SECONDS; second++, clock.nowMs += 1000) {
+  for (let second = 0; second < DAY_SECONDS; second++, clock.ms += 1000) {
     const text = `refused 192.0.2.1:${32_768 + (second % 28_000)}: at 0x${second.toString(16)}`;
     countRefusal(log, attempt).info(text);
   }
