@@ -11,6 +11,8 @@ export interface Log {
   countRefusal?(attempt: RefusedAttempt): Log;
 }
 
+export const SILENT_LOG: Log = { debug() {}, info() {}, warn() {}, error() {} };
+
 export type RefusalCause =
   | 'clientLogin'
   | 'clientTls'

@@ -5,17 +5,13 @@
 import net from 'node:net';
 import { withMembers } from '../../common/config/members-in-force.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
-import type { Log } from '../../core/log-sink.ts';
+import { SILENT_LOG } from '../../core/log-sink.ts';
 import { isName } from '../net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../net/listener.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { startPort } from '../runtime/halt.ts';
 
 type Port = Omit<ListenerOptions, 'log'> & { readonly exitCode: ExitCode };
-
-const ignore = (): void => undefined;
-/** The real start reports an address that is missing for now. */
-const SILENT: Log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
 /** Throws HaltError. */
 export async function refuseTakenPorts(config: PeerConfig): Promise<void> {
@@ -35,7 +31,8 @@ async function openBriefly(config: PeerConfig): Promise<void> {
     // A start must not wait for a name server twice.
     if (at.port === 0 || isName(at.host)) continue;
     const server = net.createServer((socket) => socket.destroy());
-    const listener = new Listener(server, { ...at, log: SILENT });
+    // The real start reports an address that is missing for now.
+    const listener = new Listener(server, { ...at, log: SILENT_LOG });
     await startPort(exitCode, listener.start());
     await listener.close();
   }

@@ -17,7 +17,8 @@ import { systemClock } from '../../common/system/system-clock.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { Clock } from '../../core/clock.ts';
-import type { Log } from '../../core/log-sink.ts';
+import { type Log, SILENT_LOG } from '../../core/log-sink.ts';
+import { limitRepeats } from '../../core/repeat-limit.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { BridgeHealth } from './bridge-health.ts';
 import { BRIDGE_ID_PATH } from './bridge-id.ts';
@@ -52,10 +53,13 @@ import { RefusedPackets } from './refused-packets.ts';
 import type { NewLink } from './requests/request-listener.ts';
 import type { RequestService } from './requests/request-service.ts';
 import type { NewCheckLink } from './retained-reader.ts';
+import { RetryTimer } from './retry-timer.ts';
 import type { CursorMemory, Leadership } from './start-position.ts';
 import { StatusTopics } from './status-topics.ts';
 import { type Ownership, TopicOwner } from './topic-owner.ts';
-import { checkBase, cursorTopic, enclosingBase, peerStateTopic } from './topics.ts';
+import { checkBase, cursorTopic, enclosingBase, peerStateTopic, probeTopic } from './topics.ts';
+
+const STATUS_RETRY_MAX_MS = 5 * 60_000;
 
 export interface MqttBridgeOptions {
   /** picket.mqtt.url: mqtt://, mqtts://, ws:// or wss://, host and port; no credentials. */
@@ -126,6 +130,7 @@ export class MqttBridge {
   private readonly clock: Clock;
   private readonly stateTopic: string;
   private readonly statusTopics: StatusTopics;
+  private readonly statusRetry: RetryTimer;
   private readonly health: BridgeHealth;
   private readonly appliesAcls: boolean;
   private readonly filter: PathFilter;
@@ -152,7 +157,9 @@ export class MqttBridge {
 
   /** Throws an Error that names the configuration key and the remedy. */
   constructor(options: MqttBridgeOptions) {
-    const { url, sid, log, base = DEFAULT_BASE } = options;
+    const { url, sid, base = DEFAULT_BASE } = options;
+    this.clock = options.clock ?? systemClock;
+    const log = limitRepeats(options.log, this.clock);
     checkBase(base);
     checkUrl(url);
     this.base = base;
@@ -165,7 +172,6 @@ export class MqttBridge {
     const isFiltered = this.filter.fingerprint !== undefined;
     this.ring = new ChangeRing(this.limits.ringCountMax, this.limits.ringBytesMax, isFiltered);
     this.stateTopic = peerStateTopic(base, sid);
-    this.clock = options.clock ?? systemClock;
     this.appliesAcls = options.publishesAll !== true;
     this.health = new BridgeHealth(this.ring, this.clock, this.limits, this.appliesAcls);
     const events: LinkEvents = {
@@ -188,25 +194,29 @@ export class MqttBridge {
         will: () => (this.connectionOwnership === 'own' ? this.offlineMessage() : undefined),
         ...events,
       });
-    this.newExtraLink = (suffix, extraEvents) => {
+    const linkWithoutWill = (suffix: string, linkEvents: LinkEvents, linkLog: Log): BrokerLink => {
       const clientId = (): string => this.clientId.text + suffix;
-      return new MqttLink({ ...broker, clientId, will: () => undefined, ...extraEvents });
-    };
-    const newCheckLink: NewCheckLink = (checkEvents, checkLog) => {
-      const clientId = (): string => `${this.clientId.text}-check`;
       return new MqttLink({
         ...broker,
-        log: checkLog,
+        log: linkLog,
         clientId,
         will: () => undefined,
-        ...checkEvents,
+        ...linkEvents,
       });
     };
+    this.newExtraLink = (suffix, extraEvents) => linkWithoutWill(suffix, extraEvents, log);
+    const newCheckLink: NewCheckLink = (...rest) => linkWithoutWill('-check', ...rest);
     this.newCheckLink = options.newLink ? options.newCheckLink : newCheckLink;
     const { link, clock, source, limits } = this;
     this.clientId = new ClientId(base, sid, clock, limits, log);
     this.refusedPackets = new RefusedPackets(clock, log);
-    this.outbox = new Outbox(link, this.refusedPackets, clock, () => this.publisher?.schedule());
+    this.statusRetry = new RetryTimer(clock, limits.refusedRetryMinMs, STATUS_RETRY_MAX_MS);
+    const newLink = (trialEvents: LinkEvents) => linkWithoutWill('-trial', trialEvents, SILENT_LOG);
+    this.outbox = new Outbox(link, this.refusedPackets, clock, () => this.publisher?.schedule(), {
+      trial: options.newLink ? undefined : { probeTopic: probeTopic(base), newLink },
+      onStatusRefused: (topic) => this.onStatusRefused(topic),
+      onAuthorized: () => this.onAuthorized(),
+    });
     const onChange = (ownership: Ownership): void => this.onOwnershipChange(ownership);
     this.owner = new TopicOwner({ base, link, clock, source, limits, log, onChange });
     this.statusTopics = new StatusTopics({
@@ -314,7 +324,8 @@ export class MqttBridge {
   report(): BridgeReport {
     const report = this.health.report(this.status(), this.owner.cursor, this.publisher);
     const { requests } = this;
-    const reasons = [this.link.problem, report.reason].filter((it) => it !== '');
+    const skipped = this.refusedPackets.problem;
+    const reasons = [this.link.problem, skipped, report.reason].filter((it) => it !== '');
     const reason = reasons.join('; also, ') || requests?.problem || (this.catchUp?.problem ?? '');
     return { ...report, reason, ...(requests && { requests: requests.report() }) };
   }
@@ -382,13 +393,13 @@ export class MqttBridge {
   }
 
   /**
-   * Resets the client id, which the broker may have rejected. Also forgets the refused packets,
+   * Resets the client id, which the broker may have rejected. Also doubts the refused packets,
    * because the broker may be restarting with other limits.
    */
   private onUnreachable(reason: string): void {
     this.health.onFailure(reason);
     this.chooseClientId();
-    this.refusedPackets.reset();
+    this.refusedPackets.doubt();
   }
 
   /** Called when the broker's ACL allows a topic that it refused before. Republishes the state. */
@@ -398,7 +409,15 @@ export class MqttBridge {
     this.publisher?.repair('the broker had refused messages');
   }
 
+  /** Starting over also repeats the corrections of other servers' topics. */
+  private onStatusRefused(topic: string): void {
+    // The publisher repeats its cursor by itself.
+    if (topic === cursorTopic(this.base) || !this.canPublish) return;
+    this.statusRetry.schedule(() => this.statusTopics.resume());
+  }
+
   private stopPublishing(): void {
+    this.statusRetry.cancel();
     void this.stopListening();
     this.publisher?.end();
     this.publisher = undefined;

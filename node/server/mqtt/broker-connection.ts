@@ -32,6 +32,7 @@ const UNUSED_FILTER = 'picket/unused';
 const NO_RESPONSE = 'no response from the broker';
 const CLOSED_EARLY =
   'connection closed during login; check the protocol and port in picket.mqtt.url';
+const UNPORTABLE_WILL = ', and with NATS, remove dots and spaces from picket.mqtt.topic';
 const INVALID_PUBACK =
   'the broker refused a message with an invalid PUBACK code, as mosquitto does above its ' +
   'message_size_limit';
@@ -74,7 +75,7 @@ export class BrokerConnection {
   private readonly waiting: Message[] = [];
   /** Callbacks of QoS 0 messages for which `confirmLater` has not sent its UNSUBSCRIBE yet. */
   private readonly unconfirmed: (() => void)[] = [];
-  /** Watchdog ticks since the last PUBACK, while packets are in flight. */
+  /** Watchdog ticks since the oldest packet's PUBACK, while packets are in flight. */
   private publishWaitTicks = 0;
   /** Pending SUBSCRIBE and UNSUBSCRIBE packets, oldest first. */
   private readonly requests = new Set<{ ageTicks: number }>();
@@ -106,7 +107,9 @@ export class BrokerConnection {
     this.client = client;
     // Never remove this listener: a late unhandled `error` would crash the process.
     client.on('error', (error) => this.onError(error));
-    client.on('close', () => this.drop(this.isUp ? 'connection closed' : CLOSED_EARLY));
+    const closedEarly =
+      CLOSED_EARLY + (/[ .]/.test(login.will?.topic ?? '') ? UNPORTABLE_WILL : '');
+    client.on('close', () => this.drop(this.isUp ? 'connection closed' : closedEarly));
     client.once('packetreceive', (packet) => {
       if (packet.cmd !== 'connack') return;
       const code = packet.reasonCode ?? packet.returnCode ?? 0;
@@ -223,7 +226,7 @@ export class BrokerConnection {
       if (!this.isUp) return;
       this.inFlightCount -= 1;
       this.inFlightBytes -= bytes;
-      this.publishWaitTicks = 0;
+      if (id === null) this.publishWaitTicks = 0;
       const next = this.waiting.shift();
       if (next !== undefined) this.send(next);
       this.runGuarded(() => onAck(refusal));
@@ -240,13 +243,19 @@ export class BrokerConnection {
     };
     this.corkForTick();
     if (id === null) this.confirmLater(settle);
-    else this.unacknowledged.push({ id, settle });
+    else {
+      // Ids wrap. If the broker dropped a SUBACK, the library would take this PUBACK for an error.
+      if (id in client.outgoing) delete client.outgoing[id];
+      this.unacknowledged.push({ id, settle });
+    }
     this.runGuarded(() => client.stream.write(encodePublish(packet)));
   }
 
   private onPuback(puback: Extract<Packet, { cmd: 'puback' }>): void {
     const { messageId, reasonCode = 0 } = puback;
-    const index = this.unacknowledged.findIndex(({ id }) => id === messageId);
+    // Neither a later PUBACK nor a reused id may hide a lost PUBACK, which holds back the cursor.
+    const index = this.unacknowledged.findLastIndex(({ id }) => id === messageId);
+    if (index === 0) this.publishWaitTicks = 0;
     const settle = this.unacknowledged[index]?.settle;
     if (settle === undefined) return;
     this.unacknowledged.splice(index, 1);

@@ -53,7 +53,8 @@ export class CheckSchedule {
   }
 
   get isIdle(): boolean {
-    return !this.isChecking && this.unchecked !== 'all' && this.unchecked.size === 0;
+    if (this.isChecking || this.isRequested) return false;
+    return this.unchecked !== 'all' && this.unchecked.size === 0;
   }
 
   /** The running check gives way to a new burst, unless that does not end. */
@@ -77,12 +78,17 @@ export class CheckSchedule {
   /** Checks the whole tree as soon as no burst is running. */
   requestAll(): void {
     this.unchecked = 'all';
+    this.request();
+  }
+
+  /** Starts a check as soon as no burst is running, even if nothing has changed. */
+  request(): void {
     this.isRequested = true;
     this.calmTicks = 0;
     this.startTicking();
   }
 
-  /** Checks the whole tree, but only after the next change. */
+  /** Checks the whole tree, but only after the next change or request. */
   postponeAll(): void {
     this.unchecked = 'all';
     this.stop();

@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MqttConfig } from '../../common/config/peer-config.ts';
-import type { Log } from '../../core/log-sink.ts';
+import { SILENT_LOG } from '../../core/log-sink.ts';
 import { type Cursor, decodeCursor, encodeCursor, isTakeOver, takeOverCursor } from './envelope.ts';
 import { BRIDGE_LIMITS } from './limits.ts';
 import { MqttLink } from './link.ts';
@@ -15,7 +15,6 @@ const POLL_MS = 20;
 const TAKE_OVER_ATTEMPTS = 5;
 const RESYNC_ATTEMPTS = 5;
 const RESYNC_WAIT_MS = 30_000;
-const NO_LOG: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** The message names the broker and the remedy. */
 export class BrokerError extends Error {
@@ -61,7 +60,7 @@ export class CursorClient {
       clientId: () => `picket-command-${randomBytes(4).toString('hex')}`,
       will: () => undefined,
       limits: BRIDGE_LIMITS,
-      log: NO_LOG,
+      log: SILENT_LOG,
       onUp: () => {
         this.link.subscribe(this.topic, 1, () => {
           this.isSubscribed = true;

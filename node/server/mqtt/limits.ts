@@ -46,6 +46,11 @@ export interface BridgeLimits {
   /** Bounds of the exponential reconnect backoff, which has jitter. */
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
+  /**
+   * Once a broker that responds has refused or dropped every connection for this long, the backoff
+   * grows up to this value.
+   */
+  readonly rejectedBackoffMaxMs: number;
   /** How long another server or ensemble may take to reconnect. Version 0.3.0 can take 30 s. */
   readonly reconnectGraceMs: number;
   /** A connection that lasts this long resets the backoff. */
@@ -58,6 +63,9 @@ export interface BridgeLimits {
   readonly statusRefreshMs: number;
   /** Delay before Home Assistant's devices are published again after a failure. */
   readonly discoveryRetryMs: number;
+  /** Bounds of the growing delay before a refused report of a lock or server is sent again. */
+  readonly refusedRetryMinMs: number;
+  readonly refusedRetryMaxMs: number;
   /** Set if the broker's address can move to another broker. */
   readonly failover?: FailoverLimits;
 }
@@ -97,12 +105,15 @@ export const BRIDGE_LIMITS: BridgeLimits = {
   keepaliveS: 10,
   backoffMinMs: 500,
   backoffMaxMs: 3000,
+  rejectedBackoffMaxMs: 60_000,
   reconnectGraceMs: 60_000,
   stableAfterMs: 5000,
   closeTimeoutMs: 1000,
   offlineGraceMs: 3000,
   statusRefreshMs: 20_000,
   discoveryRetryMs: 60_000,
+  refusedRetryMinMs: 1000,
+  refusedRetryMaxMs: 60_000,
 };
 
 /** picket.mqtt.fastFailover: outlasts a stall of 2 s, and publishes within 3 s of a move. */

@@ -44,6 +44,10 @@ const NO_BROKER: readonly unknown[] = [
   'EHOSTUNREACH',
   'ENETUNREACH',
 ];
+/** Errors of sockets and DNS, as opposed to those of TLS. */
+const NETWORK_ERROR = /^E(?!RR_|PROTO)/;
+/** The backoff after rejections is this share of the time since the first one. */
+const REJECTED_BACKOFF_SHARE = 0.1;
 const NO_RETAIN =
   'the broker does not retain messages, so new subscribers get no state and every new ' +
   'connection or leader resyncs; enable them (mosquitto: retain_available)';
@@ -81,6 +85,7 @@ export class MqttLink implements BrokerLink {
   private usesVerbatimPassword = false;
   private backoffMs: number;
   private upSinceMs = 0;
+  private rejectedSinceMs: number | undefined;
   private retryTimer: NodeJS.Timeout | undefined;
 
   constructor(options: LinkOptions) {
@@ -310,12 +315,32 @@ export class MqttLink implements BrokerLink {
       const fields = { url, reason, ...(detail === undefined ? {} : { detail }) };
       log.warn('MQTT broker not reachable; continuing without it', fields);
     }
-    this.connectAfter(this.backoffMs * (0.5 + Math.random() / 2));
+    const backoffMs = Math.max(this.backoffMs, this.rejectedBackoffMs(end));
+    this.connectAfter(backoffMs * (0.5 + Math.random() / 2));
     this.backoffMs = Math.min(this.backoffMs * 2, limits.backoffMaxMs);
     // A refused packet or a client id conflict also ends the next connection, and sooner.
     const mayBeFailover =
       limits.failover !== undefined && wasStable && end.reasonCode === undefined;
     if (wasUp) this.options.onDown({ ...end, mayBeFailover });
     else this.options.onUnreachable(reason);
+  }
+
+  /**
+   * Dialing an absent broker costs little. A rejection costs a handshake, lines in the broker's
+   * log, and after a login also the last will and a new start of the publisher.
+   */
+  private rejectedBackoffMs({ wasUp, isTimeout, reasonCode, errorCode }: ConnectionEnd): number {
+    const { rejectedBackoffMaxMs, stableAfterMs, failover } = this.options.limits;
+    // A broker that acknowledges nothing keeps a connection for longer than `stableAfterMs`.
+    const usefulAfterMs = isTimeout && !failover ? rejectedBackoffMaxMs : stableAfterMs;
+    const nowMs = performance.now();
+    const isTlsError = errorCode !== undefined && !NETWORK_ERROR.test(errorCode);
+    const isRejected = wasUp
+      ? nowMs - this.upSinceMs < usefulAfterMs
+      : reasonCode !== undefined || isTlsError;
+    this.rejectedSinceMs = isRejected ? (this.rejectedSinceMs ?? nowMs) : undefined;
+    const rejectedMs = nowMs - (this.rejectedSinceMs ?? nowMs);
+    if (rejectedMs < rejectedBackoffMaxMs) return 0;
+    return Math.min(REJECTED_BACKOFF_SHARE * rejectedMs, rejectedBackoffMaxMs);
   }
 }

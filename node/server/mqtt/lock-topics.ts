@@ -20,9 +20,9 @@ import {
 } from '../../core/locks/lock-reader.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { Znode } from '../../core/tree/table/znode.ts';
-import { isText } from './envelope.ts';
+import { isText, parseLockPath } from './envelope.ts';
 import { isPrivate } from './peer-bridge.ts';
-import { createClearing, type PublishItem, type PublishItemsOptions } from './publish-items.ts';
+import { clearLock, type PublishItem, type PublishItemsOptions } from './publish-items.ts';
 import { pathToTopic, topicToPath } from './topics.ts';
 
 const HOLDERS_MAX = 16;
@@ -50,7 +50,10 @@ type Steps = Generator<PublishItem | number, void>;
 export class LockTopics {
   private readonly options: LockTopicsOptions;
   private readonly tree: () => DataTree;
-  /** By path, a digest of the last message. It is empty if the broker may have lost that. */
+  /**
+   * By path, the digests of the last message and of its form without ids. They are empty if the
+   * broker may have lost that message.
+   */
   private readonly published = new Map<string, string>();
   private changed = new Set<string>();
   /** Yields each path that may be a lock, and undefined for the other znodes. */
@@ -85,7 +88,21 @@ export class LockTopics {
   /** Whether another client's message has replaced the report of a lock. */
   isOverwrittenBy(topic: string, payload: Uint8Array): boolean {
     const path = topicToPath(this.options.base, topic, ['lock']);
-    return path !== undefined && this.has(path) && this.published.get(path) !== digestOf(payload);
+    return path !== undefined && this.has(path) && !this.matches(path, payload);
+  }
+
+  /** Whether `payload` is what was last published for the lock. An empty one stands for none. */
+  matches(path: string, payload: Uint8Array): boolean {
+    const digests = this.published.get(path);
+    if (digests === undefined) return parseLockPath(payload) !== path;
+    const digest = digestOf(payload);
+    return digests.startsWith(digest) || digests.endsWith(digest);
+  }
+
+  /** Publishes or clears the lock's topic, even if the lock has not changed. */
+  republish(path: string): void {
+    this.published.set(path, '');
+    this.markChanged(path);
   }
 
   /** Publishes every lock, even if it has not changed. */
@@ -106,11 +123,7 @@ export class LockTopics {
 
   /** Call for excluded znodes too: an excluded holder makes the others wait. */
   onChange(znodePath: string): void {
-    for (const path of this.affectedBy(znodePath)) {
-      if (this.changed.size < CHANGED_MAX) this.changed.add(path);
-      else this.mustSearch = true;
-      this.options.onWork();
-    }
+    for (const path of this.affectedBy(znodePath)) this.markChanged(path);
   }
 
   /** The next message, which must be sent at once; undefined if there is none for now. */
@@ -124,6 +137,12 @@ export class LockTopics {
       else return step.value;
     }
     return undefined;
+  }
+
+  private markChanged(path: string): void {
+    if (this.changed.size < CHANGED_MAX) this.changed.add(path);
+    else this.mustSearch = true;
+    this.options.onWork();
   }
 
   private charge(units: number): void {
@@ -192,15 +211,14 @@ export class LockTopics {
     }).read(path);
     // A long queue seems empty if its first contenders left during the read.
     if (lock === null && this.changed.has(path)) return;
-    const topic = pathToTopic(base, 'lock', path);
-    if (lock?.path !== path || lock.count === 0) {
-      if (this.published.delete(path)) yield createClearing(topic);
+    if (lock?.path !== path || lock.count === 0 || !filter.isSelected(path)) {
+      if (this.published.delete(path)) yield clearLock(base, path);
       return;
     }
-    const item = this.buildItem(topic, lock);
+    const item = this.buildItem(pathToTopic(base, 'lock', path), lock);
     const digest = digestOf(item.payload);
-    if (this.published.get(path) === digest) return;
-    this.published.set(path, digest);
+    if (this.published.get(path)?.startsWith(digest)) return;
+    this.published.set(path, digest + digestOf(item.withoutData?.() ?? ''));
     yield item;
   }
 
@@ -223,7 +241,8 @@ export class LockTopics {
       if (this.has(path)) this.published.set(path, '');
       return withoutData();
     };
-    return { topic, payload: encode(holders), isRetained: true, withoutData, redacted };
+    const payload = encode(holders);
+    return { topic, payload, isRetained: true, withoutData, redacted, lockPath: path };
   }
 }
 

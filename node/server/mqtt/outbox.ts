@@ -1,24 +1,45 @@
 /**
  * Sends the MQTT bridge's packets in order, and works around packets that make the broker
  * disconnect. A packet that was in flight at a disconnect (a suspect) is resent with nothing else
- * in flight. An oversized message is sent without its data. A packet that the broker still refuses
- * is skipped and treated as acknowledged, so no packet can block the others for long.
+ * in flight, and a likely cause only after a trial (trial.ts). An oversized message is sent without
+ * its data. A packet that the broker still refuses is skipped and treated as acknowledged, so no
+ * packet can block the others for long.
  */
-import type { Timers } from '../../core/clock.ts';
+import type { Cancel, Timers } from '../../core/clock.ts';
 import type {
   BrokerLink,
   ConnectionLoss,
   MessageProperties,
+  OnResponse,
   Payload,
   SubscribeOptions,
 } from './broker-link.ts';
 import { mayBeCausedByPacket } from './reason-codes.ts';
-import type { PacketInfo, RefusedPackets } from './refused-packets.ts';
+import { type PacketInfo, type RefusedPackets, SUBSCRIPTION } from './refused-packets.ts';
+import { runTrial, type TrialOptions, type TrialResult } from './trial.ts';
+
+/** Skipped packets need no round trip, so this limits them in one event-loop iteration. */
+const SKIPPED_MAX = 256;
+/** After a trial without a result, suspects use the bridge's own connection for this long. */
+const TRIAL_PAUSE_MS = 60_000;
+
+export interface OutboxOptions {
+  /** Without it, there are no trials. */
+  readonly trial?: TrialOptions | undefined;
+  /** The broker has refused a retained message that does not describe a znode. */
+  readonly onStatusRefused?: (topic: string) => void;
+  /** The broker accepts messages that were skipped before. */
+  readonly onAuthorized?: () => void;
+}
 
 interface Packet extends PacketInfo {
   readonly kind: 'znode' | 'status' | 'subscribe' | 'unsubscribe';
-  readonly send: (onAck: () => void) => void;
-  readonly onDone: () => void;
+  /** Only a PUBLISH has it. */
+  readonly payload?: () => Payload;
+  /** The same message without the znode's data. */
+  readonly shrink?: (() => Packet) | undefined;
+  readonly send: (onAck: OnResponse) => void;
+  readonly onDone: (isRefused: boolean) => void;
 }
 
 export class Outbox {
@@ -38,13 +59,19 @@ export class Outbox {
   /** The broker has been refusing every PUBLISH. */
   private isOutage = false;
   private readonly onCapacity: () => void;
+  private readonly options: OutboxOptions;
+  private skippedCount = 0;
+  private cancelTrial: Cancel | undefined;
+  private noTrialUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     link: BrokerLink,
     refusedPackets: RefusedPackets,
     timers: Timers,
     onCapacity: () => void,
+    options: OutboxOptions = {},
   ) {
+    this.options = options;
     this.link = link;
     this.refusedPackets = refusedPackets;
     this.timers = timers;
@@ -52,7 +79,8 @@ export class Outbox {
   }
 
   get hasCapacity(): boolean {
-    return this.link.hasCapacity && this.queue.length === 0 && this.suspect === undefined;
+    const isWaiting = this.queue.length > 0 || this.suspect !== undefined;
+    return this.link.hasCapacity && !isWaiting && this.skippedCount < SKIPPED_MAX;
   }
 
   /**
@@ -63,26 +91,33 @@ export class Outbox {
     topic: string,
     payload: Payload,
     isRetained: boolean,
-    onDone: () => void = () => {},
+    onDone: Packet['onDone'] = () => {},
     withoutData?: () => Payload,
     redacted?: () => Payload | undefined,
     properties?: MessageProperties,
   ): void {
-    const createPacket = (data: Payload): Packet => ({
-      kind: withoutData === undefined ? 'status' : 'znode',
-      topic,
-      bytes: Buffer.byteLength(topic) + Buffer.byteLength(data),
-      canShrink: () => withoutData !== undefined && withoutData().length < data.length,
-      send: (onAck) =>
-        this.link.publish(topic, redacted?.() ?? data, isRetained, onAck, properties),
-      onDone,
-    });
-    const fullPacket = createPacket(payload);
-    const mustShrink =
-      withoutData !== undefined &&
-      (this.refusedPackets.isRefused(fullPacket) ||
-        this.refusedPackets.exceedsLimit(fullPacket, this.link.messageBytesMax));
-    this.add(mustShrink ? createPacket(withoutData()) : fullPacket);
+    const onStatusDone = (isRefused: boolean): void => {
+      if (isRefused && isRetained) this.options.onStatusRefused?.(topic);
+      onDone(isRefused);
+    };
+    const { link } = this;
+    const createPacket = (data: Payload, shrink?: () => Packet): Packet => {
+      const current = (): Payload => redacted?.() ?? data;
+      return {
+        kind: withoutData === undefined ? 'status' : 'znode',
+        topic,
+        bytes: Buffer.byteLength(topic) + Buffer.byteLength(data),
+        canShrink: () => withoutData !== undefined && withoutData().length < data.length,
+        shrink,
+        payload: current,
+        send: (onAck) => link.publish(topic, current(), isRetained, onAck, properties),
+        onDone: withoutData === undefined ? onStatusDone : onDone,
+      };
+    };
+    const shrink = withoutData && ((): Packet => createPacket(withoutData()));
+    const packet = createPacket(payload, shrink);
+    const isTooLarge = shrink && this.refusedPackets.exceedsLimit(packet, link.messageBytesMax);
+    this.add(isTooLarge ? shrink() : packet);
   }
 
   subscribe(
@@ -92,7 +127,7 @@ export class Outbox {
     options?: SubscribeOptions,
   ): void {
     const send: Packet['send'] = (onAck) => this.link.subscribe(filter, qos, onAck, options);
-    const topic = `subscription to ${filter}`;
+    const topic = SUBSCRIPTION + filter;
     this.add({ kind: 'subscribe', topic, bytes: 0, canShrink: () => false, send, onDone });
   }
 
@@ -107,11 +142,14 @@ export class Outbox {
     this.inFlight = [];
     this.suspect = undefined;
     this.hasPublished = false;
+    this.cancelTrial?.();
+    this.cancelTrial = undefined;
   }
 
   /** Call on disconnect. Returns true if a single packet is the likely cause. */
   onLinkDown(loss?: ConnectionLoss): boolean {
-    const { suspect, inFlight, hasPublished } = this;
+    const { inFlight, hasPublished } = this;
+    const suspect = this.cancelTrial === undefined ? this.suspect : undefined;
     this.clear();
     if (!mayBeCausedByPacket(loss)) return false;
     if (suspect === undefined) {
@@ -130,32 +168,75 @@ export class Outbox {
 
   private add(packet: Packet): void {
     if (!this.link.isUp) return;
-    if (this.refusedPackets.isRefused(packet)) {
-      const { inFlight } = this;
-      this.timers.afterIteration(() => inFlight === this.inFlight && packet.onDone());
-      return;
-    }
     this.queue.push(packet);
     this.sendQueued();
   }
 
   private sendQueued(): void {
     for (let packet = this.queue[0]; packet !== undefined; packet = this.queue[0]) {
+      if (this.refusedPackets.isRefused(packet)) {
+        this.queue.shift();
+        this.shrinkOrSkip(packet);
+        continue;
+      }
       const isSuspect = this.refusedPackets.isSuspect(packet);
       const mustWait = this.suspect !== undefined || (isSuspect && this.inFlight.length > 0);
       if (mustWait && packet.kind !== 'unsubscribe') return;
       this.queue.shift();
-      if (isSuspect) this.suspect = packet;
       if (packet.kind === 'unsubscribe') this.sendUnsubscribe(packet);
+      else if (isSuspect) this.sendSuspect(packet);
       else this.send(packet);
     }
   }
 
+  private shrinkOrSkip(packet: Packet): void {
+    if (packet.shrink !== undefined) {
+      this.queue.unshift(packet.shrink());
+      return;
+    }
+    const { inFlight } = this;
+    this.refusedPackets.onSkipped(packet);
+    this.skippedCount += 1;
+    this.timers.afterIteration(() => {
+      this.skippedCount -= 1;
+      if (inFlight === this.inFlight) packet.onDone(true);
+      this.onCapacity();
+    });
+  }
+
+  /** Trials test each unusual character of the topic by itself, and then the message. */
+  private sendSuspect(packet: Packet): void {
+    const { refusedPackets, timers } = this;
+    const { trial } = this.options;
+    const { payload } = packet;
+    this.suspect = packet;
+    if (!trial || !payload || timers.nowMs() < this.noTrialUntilMs) return this.send(packet);
+    const character = refusedPackets.untriedCharacter(packet);
+    if (character === undefined && !refusedPackets.needsTrial(packet)) return this.send(packet);
+    const onResult = (result: TrialResult): void => {
+      this.cancelTrial = undefined;
+      if (result === 'unknown') this.noTrialUntilMs = timers.nowMs() + TRIAL_PAUSE_MS;
+      if (result === 'disconnected') {
+        if (character === undefined) refusedPackets.recordStrike(packet);
+        else refusedPackets.onCharacterRefused(character, packet);
+      } else if (result === 'accepted' && character !== undefined) {
+        if (refusedPackets.onCharacterAccepted(character)) this.notifyAuthorized();
+      } else return this.send(packet);
+      this.suspect = undefined;
+      this.queue.unshift(packet);
+      this.sendQueued();
+    };
+    this.cancelTrial =
+      character === undefined
+        ? runTrial(trial, packet.topic, payload, onResult)
+        : runTrial(trial, `${trial.probeTopic}/a${character}b`, () => '{}', onResult);
+  }
+
   private send(packet: Packet): void {
     this.inFlight.push(packet);
-    packet.send(() => {
+    packet.send((refusal) => {
       this.onAcknowledged(packet);
-      packet.onDone();
+      packet.onDone(refusal !== undefined);
     });
   }
 
@@ -164,8 +245,12 @@ export class Outbox {
     const pendingSubscriptions = this.inFlight.filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {
       for (const subscription of pendingSubscriptions) this.onAcknowledged(subscription);
-      packet.onDone();
+      packet.onDone(false);
     });
+  }
+
+  private notifyAuthorized(): void {
+    this.timers.afterIteration(() => this.options.onAuthorized?.());
   }
 
   private onPublished(): void {
@@ -183,7 +268,7 @@ export class Outbox {
     this.inFlight.splice(index, 1);
     if (packet === this.suspect) this.suspect = undefined;
     if (packet.kind !== 'subscribe') this.onPublished();
-    this.refusedPackets.onAcknowledged(packet);
+    if (this.refusedPackets.onAcknowledged(packet)) this.notifyAuthorized();
     this.sendQueued();
     if (packet.kind !== 'znode') this.onCapacity();
   }

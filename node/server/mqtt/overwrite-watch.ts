@@ -3,11 +3,12 @@
  * copies when it reconnects, and schedules the repair. The delay lets such a replay finish. It
  * doubles while the overwrites continue, so that two programs cannot flood the broker in turn.
  */
-import type { Cancel, Timers } from '../../core/clock.ts';
+import type { Timers } from '../../core/clock.ts';
 import type { Payload } from './broker-link.ts';
 import { encodeState, encodeValue, parseStatePath } from './envelope.ts';
 import type { Outbox } from './outbox.ts';
 import type { PublishItemsOptions } from './publish-items.ts';
+import { RetryTimer } from './retry-timer.ts';
 import { type RetainedKind, stateTopic, topicToPath } from './topics.ts';
 
 interface OverwriteWatchOptions extends PublishItemsOptions {
@@ -16,21 +17,20 @@ interface OverwriteWatchOptions extends PublishItemsOptions {
 }
 
 const DELAY_MIN_MS = 2000;
-const DELAY_MAX_MS = 60_000;
+const DELAY_MAX_MS = 5 * 60_000;
 
 export class OverwriteWatch {
   private readonly options: OverwriteWatchOptions;
   private filters: string[] = [];
-  private cancel: Cancel | undefined;
-  private delayMs = DELAY_MIN_MS;
-  private repairedAtMs = Number.NEGATIVE_INFINITY;
+  private readonly timer: RetryTimer;
 
   constructor(options: OverwriteWatchOptions) {
     this.options = options;
+    this.timer = new RetryTimer(options.clock, DELAY_MIN_MS, DELAY_MAX_MS);
   }
 
   get isRepairPending(): boolean {
-    return this.cancel !== undefined;
+    return this.timer.isPending;
   }
 
   /** Needs `BrokerLink.canSelectOthers`. */
@@ -59,19 +59,11 @@ export class OverwriteWatch {
   }
 
   scheduleRepair(repair: () => void): void {
-    const { clock } = this.options;
-    const isRepeat = clock.nowMs() - this.repairedAtMs < DELAY_MAX_MS;
-    this.delayMs = isRepeat ? Math.min(2 * this.delayMs, DELAY_MAX_MS) : DELAY_MIN_MS;
-    this.cancel = clock.after(this.delayMs, () => {
-      this.cancel = undefined;
-      this.repairedAtMs = clock.nowMs();
-      repair();
-    });
+    this.timer.schedule(repair);
   }
 
   cancelRepair(): void {
-    this.cancel?.();
-    this.cancel = undefined;
+    this.timer.cancel();
   }
 }
 

@@ -46,6 +46,8 @@ export interface PublishItem {
   readonly withoutData?: () => Payload;
   /** Returns a replacement payload if the znode has since stopped being world-readable. */
   readonly redacted?: () => Payload | undefined;
+  /** The path of the lock that this message reports or clears. */
+  readonly lockPath?: string;
   /** Once this and all earlier items are acknowledged, everything up to this zxid is published. */
   readonly completes?: Zxid;
   /** The chain link for the next event. Set only on a resync event or a transaction's last item. */
@@ -185,7 +187,8 @@ export class PublishItems {
   clearOrphan(path: string, kind: RetainedKind | 'lock'): PublishItem {
     const { base } = this.options;
     this.streamRun = 0;
-    return kind === 'state' ? this.clear(path) : createClearing(pathToTopic(base, kind, path));
+    if (kind === 'lock') return clearLock(base, path);
+    return kind === 'state' ? this.clear(path) : this.clearValue(path);
   }
 
   private clearValue(path: string): PublishItem {
@@ -330,7 +333,11 @@ export class PublishItems {
   }
 }
 
-export function createClearing(topic: string): PublishItem {
+export function clearLock(base: string, lockPath: string): PublishItem {
+  return { ...createClearing(pathToTopic(base, 'lock', lockPath)), lockPath };
+}
+
+function createClearing(topic: string): PublishItem {
   return { topic, payload: '', isRetained: true, withoutData: () => '' };
 }
 

@@ -21,15 +21,19 @@ import { OverwriteWatch } from './overwrite-watch.ts';
 import { type PublishItem, PublishItems, type PublishItemsOptions } from './publish-items.ts';
 import { RetainedCheck } from './retained-check.ts';
 import type { NewCheckLink } from './retained-reader.ts';
+import { RetryTimer } from './retry-timer.ts';
 import { findStart, linkAfter, type StartOptions } from './start-position.ts';
 import { cursorTopic } from './topics.ts';
 import { Window } from './window.ts';
 
 /** Under continuous load, `OrphanSweep` lists retained topics once per this many sent messages. */
 const ITEMS_BETWEEN_LISTINGS = 1024;
+/** This many refused lock topics are retried. If there were more, all locks are republished. */
+const REFUSED_LOCKS_MAX = 64;
 const NO_ECHO =
   'the broker acknowledges the cursor but does not deliver it; check that its ACL lets this ' +
   'user publish and subscribe under picket.mqtt.topic';
+const CHANGED_BASE = ', and with RabbitMQ, remove dots and asterisks from that topic';
 
 export interface PublisherOptions extends PublishItemsOptions, StartOptions {
   readonly sid: number;
@@ -63,6 +67,9 @@ export class Publisher {
   private prefersLocks = false;
   /** Even if lock topics are off, because any earlier leader may have left some. */
   private mustSweepLocks = false;
+  private readonly refusedLocks = new Set<string>();
+  private hasMoreRefusedLocks = false;
+  private readonly lockRetry: RetryTimer;
   private isStopped = false;
   /** False until the cursor is read or the wait for it times out. */
   private hasStartPosition = false;
@@ -104,10 +111,11 @@ export class Publisher {
     const onWork = (): void => this.schedule();
     this.locks = options.newLockTopics?.({ ...options, onWork });
     this.sweep = new OrphanSweep({ ...options, locks: this.locks }, onWork);
-    const { newCheckLink } = options;
+    const { newCheckLink, clock, limits } = options;
+    this.lockRetry = new RetryTimer(clock, limits.refusedRetryMinMs, limits.refusedRetryMaxMs);
     if (newCheckLink === undefined) return;
     this.check = new RetainedCheck(
-      { ...options, newCheckLink },
+      { ...options, newCheckLink, locks: this.locks },
       {
         settledTo: () => (this.isResyncing ? undefined : this.ackedTo),
         republish: (path, kind, onAck) => this.send(this.items.current(path, kind), onAck),
@@ -130,7 +138,7 @@ export class Publisher {
 
   /** Why changes may not reach subscribers although the link is up; empty if they do. */
   get problem(): string {
-    if (this.displacement === undefined) return this.isEchoMissing ? NO_ECHO : '';
+    if (this.displacement === undefined) return this.isEchoMissing ? this.echoProblem : '';
     const { sid, epoch } = this.displacement.by;
     const remedy = 'this leader reclaims the topic after its next write';
     return `the cursor names server ${sid} in epoch ${epoch}; ${remedy}`;
@@ -254,13 +262,17 @@ export class Publisher {
       // The echo may have arrived since: after a process pause, it can sit unread in the socket.
       if (this.cancelEchoWait !== cancel) return;
       this.cancelEchoWait = undefined;
-      if (!this.isEchoMissing) log.warn(`MQTT bridge: ${NO_ECHO}`);
+      if (!this.isEchoMissing) log.warn(`MQTT bridge: ${this.echoProblem}`);
       this.isEchoMissing = true;
       this.claim();
     };
     // Twice the link's timeout, so that a dead connection is not reported as a missing echo.
     const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterIteration(onEchoTimeout));
     this.cancelEchoWait = cancel;
+  }
+
+  private get echoProblem(): string {
+    return NO_ECHO + (/[.*]/.test(this.options.base) ? CHANGED_BASE : '');
   }
 
   private endEchoWait(): void {
@@ -297,6 +309,7 @@ export class Publisher {
     this.sweep.end();
     this.items.end();
     this.locks?.end();
+    this.lockRetry.cancel();
   }
 
   /** Ends any pause and resyncs from the last acknowledged change, so no event is skipped. */
@@ -380,6 +393,25 @@ export class Publisher {
   private restartLocks(): void {
     this.locks?.restart();
     this.mustSweepLocks = true;
+    this.refusedLocks.clear();
+    this.hasMoreRefusedLocks = false;
+  }
+
+  /** A lock may never change again, so a refused report is repeated until the broker takes it. */
+  private onLockResponse(path: string, isRefused: boolean): void {
+    const { refusedLocks } = this;
+    const wasRefused = refusedLocks.delete(path);
+    if (isRefused) {
+      if (refusedLocks.size < REFUSED_LOCKS_MAX) refusedLocks.add(path);
+      else this.hasMoreRefusedLocks = true;
+      if (this.isPublishing) this.lockRetry.schedule(() => this.retryLocks());
+    } else if (wasRefused && this.hasMoreRefusedLocks) this.restartLocks();
+  }
+
+  private retryLocks(): void {
+    if (this.locks === undefined) this.restartLocks();
+    for (const path of this.refusedLocks) this.locks?.republish(path);
+    this.schedule();
   }
 
   private get ownScope(): SweepScope {
@@ -437,9 +469,10 @@ export class Publisher {
     }
     this.unackedCount += 1;
     this.sentSinceListing += 1;
-    const onAck = (): void => {
+    const onAck = (isRefused: boolean): void => {
       this.unackedCount -= 1;
       if (this.isStopped) return;
+      if (item.lockPath !== undefined) this.onLockResponse(item.lockPath, isRefused);
       acknowledge();
       onAcknowledged?.();
       // New changes wait for their replies. A backlog must not, or it would grow on a busy server.

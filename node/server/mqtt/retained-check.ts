@@ -5,6 +5,8 @@
  *
  * A znode that differs from the tree is a suspect. It is read again once everything committed until
  * then is published, and stops being a suspect if it changes. So a repair never overtakes a change.
+ * Lock topics are compared with their last report. If repairs or reads fail, a few topics are tried
+ * again from time to time, and once one of them succeeds, the whole tree is checked.
  * Each publisher begins with the whole tree, because its predecessor's check may not have finished.
  */
 import type { RetainedReport } from '../../core/bridge-report.ts';
@@ -22,7 +24,13 @@ import {
   type Task,
 } from './retained-reader.ts';
 import type { CursorMemory } from './start-position.ts';
-import { cursorTopic, pathToTopic, type RetainedKind } from './topics.ts';
+import {
+  cursorTopic,
+  describeCharacters,
+  pathToTopic,
+  type RetainedKind,
+  stateFilter,
+} from './topics.ts';
 
 /** With their acknowledgements, well below the 1,000 packets that Mosquitto queues for a client. */
 const BATCH_TOPICS_MAX = 256;
@@ -38,6 +46,11 @@ const UNREADABLE_MAX = 8;
 /** A probe costs two round trips, so a leaf needs none once this many siblings are readable. */
 const PROBES_MAX = 8;
 const CONNECTIONS_MAX = 3;
+/** The wait before a failed check or repair is tried again, and the topics that are then tried. */
+const RETRY_TICKS = 300;
+const RETRIES_MAX = 8;
+/** NATS refuses topics with a space or a dot, and RabbitMQ changes dots and asterisks. */
+const UNPORTABLE = /[ .*]/g;
 const NOTHING = new Uint8Array(0);
 
 const RESYNC = 'then run picket mqtt resync';
@@ -45,8 +58,12 @@ const NOT_KEPT =
   'the broker acknowledges retained messages but does not keep them; check its ACL, and its ' +
   `limits on their rate, size and number (EMQX: retainer.max_publish_rate), ${RESYNC}`;
 const NOT_READABLE =
-  'the broker does not deliver some state or value topics to the bridge; let its user read ' +
-  `everything under picket.mqtt.topic, ${RESYNC}`;
+  'the broker does not deliver some state, value or lock topics to the bridge; let its user ' +
+  `read everything under picket.mqtt.topic, ${RESYNC}`;
+/** Short, because `picket status` shows 300 characters, and `explainUnportable` may follow. */
+const NO_WILDCARDS =
+  'the broker, like RabbitMQ, sends no retained messages for wildcards, so ended locks and ' +
+  'znodes can stay retained; clear them by hand';
 
 export interface RetainedCheckOptions
   extends Omit<RetainedReaderOptions, 'source'>,
@@ -62,9 +79,11 @@ export interface CheckedPublisher {
   readonly republishCursor: () => void;
 }
 
+type Kind = RetainedKind | 'lock';
+
 interface Target {
   readonly path: string;
-  readonly kind: RetainedKind;
+  readonly kind: Kind;
   readonly topic: string;
   found: 'nothing' | 'right' | 'wrong';
 }
@@ -81,13 +100,25 @@ export class RetainedCheck {
   private readonly suspects = new Set<string>();
   private repairing = 0;
   private repairs = 0;
-  /** Topics that stayed wrong after the last attempt. */
-  private readonly failed = new Set<string>();
+  /** Topics that stayed wrong after the last attempt, with their paths. */
+  private readonly failed = new Map<string, string | undefined>();
   private hasMoreFailed = false;
   /** Topics that the broker does not deliver. The same is assumed of missing topics below them. */
   private unreadable: string[] = [];
-  private hasUnverified = false;
-  private readonly deliveredKinds = new Set<RetainedKind>();
+  /** Of each kind, one topic that could not be read. */
+  private readonly unverified = new Map<Kind, string>();
+  /** The characters that explain why other topics are not delivered. */
+  private readonly unportable = new Set<string>();
+  /** Those that the broker has delivered in a topic. */
+  private readonly portable = new Set<string>();
+  private lacksWildcards = false;
+  private readonly deliveredKinds = new Set<Kind>();
+  /** A state topic that the broker has delivered during this check. */
+  private deliveredTopic: string | undefined;
+  /** The locks that have changed since the last check. They may have been released. */
+  private changedLocks = new Set<string>();
+  private cancelRetry: Cancel | undefined;
+  private isRetryDue = false;
 
   constructor(options: RetainedCheckOptions, publisher: CheckedPublisher) {
     this.options = options;
@@ -102,7 +133,7 @@ export class RetainedCheck {
       return { state: 'diverged', reason: NOT_KEPT, ...counts };
     }
     if (this.repairing > 0) return { state: 'repairing', reason: '', ...counts };
-    const reason = this.connectionProblem || (this.hasUnverified ? NOT_READABLE : '');
+    const reason = this.connectionProblem || this.limitations.join('; also, ');
     if (reason !== '') return { state: 'unverified', reason, ...counts };
     const isVerified = this.scope !== undefined && this.schedule.isIdle;
     return { state: isVerified ? 'verified' : 'pending', reason, ...counts };
@@ -115,7 +146,8 @@ export class RetainedCheck {
     this.failed.clear();
     this.hasMoreFailed = false;
     this.unreadable = [];
-    this.hasUnverified = false;
+    this.unverified.clear();
+    this.unportable.clear();
     this.lostConnections = 0;
     this.connectionProblem = '';
     this.schedule.requestAll();
@@ -124,18 +156,52 @@ export class RetainedCheck {
   stop(): void {
     this.endCheck();
     this.scope = undefined;
+    this.cancelRetry?.();
+    this.cancelRetry = undefined;
     this.schedule.stop();
   }
 
   onChange(path: string): void {
     if (this.scope === undefined) return;
-    if (this.suspects.size > 0) this.suspects.delete(path);
+    if (this.suspects.size > 0) {
+      for (const it of [path, ...this.locksOf([path])]) this.suspects.delete(it);
+    }
     this.schedule.onChange(path);
   }
 
   /** The publisher's connection has received a message, so the bridge may read its topic. */
   onDelivered(topic: string): void {
     if (topic.startsWith(`${this.options.base}/state`)) this.deliveredKinds.add('state');
+  }
+
+  private get hasUnverified(): boolean {
+    return this.unverified.size > 0;
+  }
+
+  private get needsRetry(): boolean {
+    return this.failed.size > 0 || this.hasUnverified || this.connectionProblem !== '';
+  }
+
+  private get limitations(): string[] {
+    return [
+      ...(this.hasUnverified ? [NOT_READABLE] : []),
+      ...(this.lacksWildcards ? [NO_WILDCARDS] : []),
+      ...(this.unportable.size > 0 ? [explainUnportable(this.unportable)] : []),
+    ];
+  }
+
+  private locksOf(paths: Iterable<string>): Set<string> {
+    const { locks } = this.options;
+    return new Set(locks && [...paths].flatMap((path) => locks.affectedBy(path)));
+  }
+
+  private retryLater(): void {
+    const { clock, limits } = this.options;
+    this.cancelRetry ??= clock.after(RETRY_TICKS * limits.checkTickMs, () => {
+      this.cancelRetry = undefined;
+      this.isRetryDue = this.needsRetry;
+      if (this.isRetryDue) this.schedule.request();
+    });
   }
 
   private tryStart(unchecked: Unchecked): boolean {
@@ -181,6 +247,7 @@ export class RetainedCheck {
       return;
     }
     this.schedule.postponeAll();
+    this.retryLater();
     this.connectionProblem =
       `the connection that reads it back failed (${reason}); let the bridge's user connect ` +
       `with a client id that ends in -check, and subscribe under picket.mqtt.topic, ${RESYNC}`;
@@ -188,28 +255,80 @@ export class RetainedCheck {
 
   private *check(reader: RetainedReader, unchecked: Unchecked, scope: SweepScope): Task {
     const { source, deleted, log } = this.options;
-    const { repairs } = this;
+    const { repairs, lacksWildcards: lackedWildcards } = this;
     const hadFailed = this.failed.size > 0;
     yield* this.awaitPublished();
     yield* reader.connect();
     if (unchecked === 'all') {
       this.hasMoreFailed = false;
+      this.deliveredTopic = undefined;
+      this.changedLocks = this.locksOf(deleted.all());
       yield* this.checkPaths(reader, this.treePaths());
       // The sweep cannot list all children of a large znode, so look for these by name.
-      const gone = deleted.all().filter((path) => !source.has(path));
+      const gone = [...new Set([...deleted.all(), ...this.changedLocks])].filter(
+        (it) => !source.has(it),
+      );
       yield* this.checkPaths(reader, gone);
-      yield* reader.sweep(scope, (paths) => this.checkPaths(reader, paths));
-    } else yield* this.checkPaths(reader, unchecked);
+      const listed = yield* reader.sweep(scope, (paths) => this.checkPaths(reader, paths));
+      this.lacksWildcards = listed === 0 && (yield* this.ignoresWildcards(reader));
+    } else {
+      this.changedLocks = this.locksOf(unchecked);
+      yield* this.checkPaths(reader, new Set([...unchecked, ...this.changedLocks]));
+      if (this.isRetryDue) yield* this.retryFailed(reader);
+      if (this.isRetryDue && this.hasUnverified) yield* this.retryUnverified(reader);
+    }
+    this.isRetryDue = false;
     yield* this.checkCursor(reader);
     this.lostConnections = 0;
     this.connectionProblem = '';
-    const [topic] = this.failed;
+    if (this.lacksWildcards && !lackedWildcards) log.warn(`MQTT bridge: ${NO_WILDCARDS}`);
+    if (this.needsRetry) this.retryLater();
+    const [topic] = this.failed.keys();
     if (topic !== undefined) {
       if (!hadFailed) log.warn(`MQTT bridge: ${NOT_KEPT}`, { topic });
-    } else if (this.repairs > repairs && !this.hasUnverified) {
+    } else if (this.repairs > repairs && !this.hasUnverified && this.unportable.size === 0) {
       const messages = this.repairs - repairs;
       log.info('MQTT bridge: republished what the broker had not kept', { messages });
     }
+  }
+
+  /** Topics that fail again go to the end of `failed`, so that each gets its turn. */
+  private *retryFailed(reader: RetainedReader): Task {
+    const sample = [...this.failed].slice(0, RETRIES_MAX);
+    for (const [, path] of sample) if (path !== undefined) this.suspects.add(path);
+    if (this.suspects.size > 0) yield* this.repair(reader, true);
+    if (sample.every(([topic]) => this.failed.has(topic))) return;
+    // Otherwise a full list would prevent the repairs.
+    if (this.failed.size > 0) this.hasMoreFailed = true;
+    this.failed.clear();
+    this.schedule.requestAll();
+  }
+
+  /** Only reads, because an ACL that hides topics from the bridge may be intended. */
+  private *retryUnverified(reader: RetainedReader): Task {
+    let isReadable = false;
+    yield* reader.read([...this.unverified.values()], () => {
+      isReadable = true;
+    });
+    if (!isReadable) return;
+    this.unreadable = [];
+    this.unverified.clear();
+    this.schedule.requestAll();
+  }
+
+  /** Whether a topic is delivered by name, but not for a wildcard that matches it. */
+  private *ignoresWildcards(reader: RetainedReader): Task<boolean> {
+    const { deliveredTopic } = this;
+    if (deliveredTopic === undefined) return false;
+    const count = function* (filter: string): Task<number> {
+      let messages = 0;
+      const refused = yield* reader.read([filter], () => {
+        messages += 1;
+      });
+      return messages + refused.size;
+    };
+    const filter = stateFilter(this.options.base);
+    return (yield* count(filter)) === 0 && (yield* count(deliveredTopic)) > 0;
   }
 
   /** Returns false if a topic stays wrong. */
@@ -222,19 +341,20 @@ export class RetainedCheck {
     return (this.suspects.size === 0 || (yield* this.repair(reader))) && isRight;
   }
 
-  private *repair(reader: RetainedReader): Task<boolean> {
+  /** A retry makes one attempt, however many topics have failed. */
+  private *repair(reader: RetainedReader, isRetry = false): Task<boolean> {
     yield* this.awaitPublished();
     let wrong = yield* this.readSuspects(reader);
     for (const [attempt, pauseMs] of PAUSES_MS.entries()) {
-      if (wrong.length === 0 || this.failed.size >= SUSPECTS_MAX) break;
+      if (wrong.length === 0 || (this.failed.size >= SUSPECTS_MAX && !isRetry)) break;
       yield* this.republishAll(reader, wrong, pauseMs);
       yield this.wait(this.options.limits.checkTickMs);
       const before = wrong.length;
       wrong = yield* this.readSuspects(reader);
       // A rate limit lets some messages through, so a slower attempt would not help.
-      if (attempt > 0 && wrong.length >= before) break;
+      if ((attempt > 0 || isRetry) && wrong.length >= before) break;
     }
-    for (const { topic } of wrong) this.giveUp(topic);
+    for (const { topic, path } of wrong) this.giveUp(topic, path);
     this.suspects.clear();
     this.repairing = 0;
     return wrong.length === 0;
@@ -268,22 +388,42 @@ export class RetainedCheck {
       return true;
     }
     if (!this.suspects.has(path)) return false;
+    if (this.blameCharacters(target)) return false;
     const isAnyReadable = this.deliveredKinds.has(kind);
     this.unreadable.push(isAnyReadable ? topic : pathToTopic(this.options.base, kind, '/'));
     return false;
   }
 
-  private seemsUnreadable({ topic }: Target): boolean {
+  /** Returns false unless the path can explain why its topic is not delivered. */
+  private blameCharacters({ path, topic }: Target): boolean {
+    if (!this.deliveredKinds.has('state') || this.isBelowUnreadable(topic)) return false;
+    const characters = (path.match(UNPORTABLE) ?? []).filter((it) => !this.portable.has(it));
+    for (const it of characters) this.unportable.add(it);
+    return characters.length > 0;
+  }
+
+  private markUnverified(target: Target): void {
+    if (!this.blameCharacters(target)) this.unverified.set(target.kind, target.topic);
+  }
+
+  private seemsUnreadable({ topic, path }: Target): boolean {
     const { unreadable } = this;
+    if ([...this.unportable].some((it) => path.includes(it))) return true;
     if (!this.deliveredKinds.has('state') || unreadable.length >= UNREADABLE_MAX) return true;
-    return unreadable.some((root) => `${topic}/`.startsWith(`${root}/`));
+    return this.isBelowUnreadable(topic);
+  }
+
+  private isBelowUnreadable(topic: string): boolean {
+    return this.unreadable.some((root) => `${topic}/`.startsWith(`${root}/`));
   }
 
   private republish({ path, kind }: Target): Step {
     return (resume) => {
       if (!this.suspects.has(path)) return this.wait(0)(resume);
       this.repairs += 1;
-      this.publisher.republish(path, kind, resume);
+      if (kind !== 'lock') return this.publisher.republish(path, kind, resume);
+      this.options.locks?.republish(path);
+      this.wait(0)(resume);
     };
   }
 
@@ -296,7 +436,7 @@ export class RetainedCheck {
     const wrong: Target[] = [];
     for (const target of differing) {
       if (!this.suspects.has(target.path)) continue;
-      if (target.found === 'nothing' && this.seemsUnreadable(target)) this.hasUnverified = true;
+      if (target.found === 'nothing' && this.seemsUnreadable(target)) this.markUnverified(target);
       else wrong.push(target);
     }
     this.suspects.clear();
@@ -317,12 +457,13 @@ export class RetainedCheck {
       const target = targets.get(topic);
       if (target === undefined) return;
       this.deliveredKinds.add(target.kind);
+      if (target.kind === 'state') this.deliveredTopic ??= topic;
+      for (const it of topic.match(UNPORTABLE) ?? []) this.portable.add(it);
       target.found = this.isRight(target, payload) ? 'right' : 'wrong';
       if (target.found === 'right' || !this.isShortened(target, payload)) return;
       target.found = 'right';
       shortened.add(target.path);
     });
-    if (refused.size > 0) this.hasUnverified = true;
     return batch.filter((target) => {
       const { path, topic, found } = target;
       const isRight =
@@ -330,11 +471,15 @@ export class RetainedCheck {
           ? shortened.has(path) || this.isRight(target, NOTHING)
           : found === 'right';
       if (isRight) this.failed.delete(topic);
+      // A broker that refuses the character cannot retain the topic of a deleted znode either.
+      const isHarmless = isRight && path.search(UNPORTABLE) >= 0;
+      if (refused.has(topic) && !isHarmless) this.markUnverified(target);
       return !isRight && !refused.has(topic);
     });
   }
 
   private isRight({ path, kind }: Target, payload: Uint8Array): boolean {
+    if (kind === 'lock') return this.options.locks?.matches(path, payload) ?? true;
     if (kind === 'value' && !this.options.publishesValues) return payload.length === 0;
     return matchesTree(this.options, path, kind, payload);
   }
@@ -356,7 +501,9 @@ export class RetainedCheck {
       else {
         // In the order of publish-items.ts: a value follows its state, and is cleared before it.
         const both: RetainedKind[] = node ? ['state', 'value'] : ['value', 'state'];
-        for (const kind of both.filter((it) => it === 'state' || this.scope?.hasValues)) {
+        const kinds: Kind[] = both.filter((it) => it === 'state' || this.scope?.hasValues);
+        if (this.mayHaveLockTopic(path)) kinds.push('lock');
+        for (const kind of kinds) {
           const topic = pathToTopic(base, kind, path);
           batch.push({ path, kind, topic, found: 'nothing' });
           bytes += topic.length + (node?.stat.dataLength ?? 0);
@@ -368,6 +515,13 @@ export class RetainedCheck {
       bytes = 0;
     }
     if (batch.length > 0) yield batch;
+  }
+
+  private mayHaveLockTopic(path: string): boolean {
+    const { base, locks } = this.options;
+    if (locks === undefined) return false;
+    if (locks.has(path) || this.changedLocks.has(path)) return true;
+    return this.failed.size > 0 && this.failed.has(pathToTopic(base, 'lock', path));
   }
 
   /** The cursor ends a burst, so it is the likeliest message to exceed a rate limit. */
@@ -391,9 +545,10 @@ export class RetainedCheck {
     }
   }
 
-  private giveUp(topic: string): void {
-    if (this.failed.size < SUSPECTS_MAX) this.failed.add(topic);
-    else if (!this.failed.has(topic)) this.hasMoreFailed = true;
+  private giveUp(topic: string, path?: string): void {
+    this.failed.delete(topic);
+    if (this.failed.size < SUSPECTS_MAX) this.failed.set(topic, path);
+    else this.hasMoreFailed = true;
   }
 
   /** Waits for all changes so far, and a little longer: some brokers store after their PUBACK. */
@@ -415,4 +570,11 @@ export class RetainedCheck {
     const { source, filter } = this.options;
     for (const { path } of source.nodes()) yield filter.isSelected(path) ? path : undefined;
   }
+}
+
+function explainUnportable(characters: Iterable<string>): string {
+  return (
+    `the broker refuses or changes topics with ${describeCharacters(characters)} (RabbitMQ makes ` +
+    `dots slashes); rename or exclude these znodes, ${RESYNC}`
+  );
 }

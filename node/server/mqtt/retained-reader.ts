@@ -6,6 +6,7 @@ import type { Cancel } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { BrokerLink, LinkEvents } from './broker-link.ts';
 import { DeletedPaths } from './deleted-paths.ts';
+import { SILENT_LOG } from '../../core/log-sink.ts';
 import { OrphanSweep, type OrphanSweepOptions, type SweepScope } from './orphan-sweep.ts';
 import { RetainedListing } from './retained-listing.ts';
 import { eventTopic } from './topics.ts';
@@ -20,7 +21,6 @@ export interface RetainedReaderOptions extends Omit<OrphanSweepOptions, 'outbox'
   readonly newCheckLink: NewCheckLink;
 }
 
-const SILENT: Log = { debug() {}, info() {}, warn() {}, error() {} };
 /** EMQX delivers 1,000 retained messages a second, so a long listing pauses for about a second. */
 const PATIENCE = 3;
 
@@ -39,7 +39,7 @@ export class RetainedReader {
       onUnreachable: onLost,
       onMessage: (topic, payload, isRetained) => this.onMessage?.(topic, payload, isRetained),
     };
-    this.link = options.newCheckLink(events, SILENT);
+    this.link = options.newCheckLink(events, SILENT_LOG);
   }
 
   *connect(): Task {
@@ -103,13 +103,14 @@ export class RetainedReader {
     return hasReceived;
   }
 
-  /** Passes the paths of orphans to `clear`, for as long as it succeeds. */
-  *sweep(scope: SweepScope, clear: (paths: string[]) => Task<boolean>): Task {
+  /** Passes the paths of orphans to `clear` while it succeeds. Returns the number of messages. */
+  *sweep(scope: SweepScope, clear: (paths: string[]) => Task<boolean>): Task<number> {
     const { options, link } = this;
     const limits = { ...options.limits, sweepQuietMs: PATIENCE * options.limits.sweepQuietMs };
     let onChange: (() => void) | undefined;
+    let listed = 0;
     const sweep = new OrphanSweep(
-      { ...options, limits, outbox: link, deleted: new DeletedPaths(), log: SILENT },
+      { ...options, limits, outbox: link, deleted: new DeletedPaths(), log: SILENT_LOG },
       () => onChange?.(),
     );
     sweep.start(scope);
@@ -117,7 +118,9 @@ export class RetainedReader {
       yield (resume) => {
         this.cancel = () => sweep.end();
         this.onMessage = (topic, payload, isRetained) => {
-          if (isRetained) sweep.onMessage(topic, payload, true);
+          if (!isRetained) return;
+          listed += 1;
+          sweep.onMessage(topic, payload, true);
         };
         onChange = () => sweep.isSubscribed || resume();
         sweep.listNext();
@@ -125,8 +128,9 @@ export class RetainedReader {
       this.onMessage = undefined;
       const paths: string[] = [];
       for (let it = sweep.takeOrphan(); it; it = sweep.takeOrphan()) paths.push(it.path);
-      if (paths.length > 0 && !(yield* clear(paths))) return;
+      if (paths.length > 0 && !(yield* clear(paths))) break;
     }
+    return listed;
   }
 
   private list(

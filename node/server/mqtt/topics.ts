@@ -67,6 +67,11 @@ export function parsePeerTopic(
   return kind === undefined ? undefined : { sid: Number(sid), kind };
 }
 
+/** For unretained messages that find out what the broker accepts: see trial.ts. */
+export function probeTopic(base: string): string {
+  return `${base}/probe`;
+}
+
 /** The retained summary of the ensemble for Home Assistant. */
 export function ensembleTopic(base: string): string {
   return `${base}/ensemble`;
@@ -122,6 +127,12 @@ export function checkBase(base: string): void {
 /** The base whose znode topics could collide with `base`: `home` for `home/state/attic`. */
 export function enclosingBase(base: string): string | undefined {
   return /^(.+?)\/(?:state|value)(?:\/|$)/.exec(base)?.[1];
+}
+
+/** For messages: `a space or a dot`. */
+export function describeCharacters(characters: Iterable<string>): string {
+  const names: Readonly<Record<string, string>> = { ' ': 'a space', '.': 'a dot' };
+  return Array.from(characters, (it) => names[it] ?? `"${it}"`).join(' or ');
 }
 
 function escapePath(path: string): string {

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { SEGMENT_BYTES_DEFAULT } from '../../common/config/keys/picket-keys.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { systemTimers } from '../../common/system/system-clock.ts';
+import { SILENT_LOG } from '../../core/log-sink.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { EnsembleId } from '../../core/zab/identity.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
@@ -133,5 +134,3 @@ function verifyWrittenData(directories: DataDirs, tree: DataTree): void {
   loadSnapshot(disk, snapshots, history?.snapshotZxid ?? 0, comparison);
   comparison.finish();
 }
-
-const SILENT_LOG = { debug() {}, info() {}, warn() {}, error() {} };

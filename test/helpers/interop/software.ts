@@ -25,6 +25,7 @@ import {
   ZOOKEEPER,
   ZOOKEEPER_JARS,
 } from '../apache/versions.ts';
+import { NATS_PROGRAM, RABBITMQ_PROGRAM } from '../mqtt/debian-brokers.ts';
 import { CONDA_MOSQUITTO } from '../mqtt/mqtt.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 
@@ -181,6 +182,12 @@ export const SOFTWARE = {
       process.getuid?.() === 0 &&
       programsPresent('keepalived', 'ip', 'ansible') &&
       spawnSync('unshare', ['--net', '--mount', 'true']).status === 0,
+  },
+  otherBrokers: {
+    description: 'the brokers RabbitMQ and NATS',
+    packages: ['rabbitmq-server', 'nats-server'],
+    isOptional: true,
+    isPresent: () => fs.existsSync(RABBITMQ_PROGRAM) && fs.existsSync(NATS_PROGRAM),
   },
   condaMosquitto: {
     description: "conda-forge's newer Mosquitto, installed with micromamba",

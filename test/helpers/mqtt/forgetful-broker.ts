@@ -4,7 +4,7 @@ import type { BrokerLink, LinkEvents } from '../../../node/server/mqtt/broker-li
 import { MemoryBroker } from './memory-broker.ts';
 import type { FakeTree } from './mqtt.ts';
 
-const NOT_AUTHORIZED = { code: 0x87, text: '0x87 Not authorized', detail: undefined };
+export const NOT_AUTHORIZED = { code: 0x87, text: '0x87 Not authorized', detail: undefined };
 
 /** Allows `perSecond` calls in each second. */
 export function rateLimit(perSecond: number, nowMs: () => number): () => boolean {
@@ -65,7 +65,7 @@ export class ForgetfulBroker extends MemoryBroker {
     });
   }
 
-  private createCheckLink(events: LinkEvents): BrokerLink {
+  createCheckLink(events: LinkEvents): BrokerLink {
     const link = this.createLink(events, true);
     this.checkLinks += 1;
     this.openCheckLinks += 1;

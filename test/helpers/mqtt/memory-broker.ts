@@ -18,6 +18,8 @@ export class MemoryBroker {
   drops: (topic: string, payload: string) => boolean = () => false;
   /** A subscription gets at most this many retained messages. */
   listingMax = Number.POSITIVE_INFINITY;
+  /** RabbitMQ sends retained messages only for a filter without wildcards. */
+  listsWildcards = true;
   /** The time until a packet is acknowledged, and the limit on unacknowledged messages. */
   roundTripMs = 1;
   inFlightMax = Number.POSITIVE_INFINITY;
@@ -117,7 +119,8 @@ export class MemoryBroker {
       subscribe: (filter, _qos, onDone) => {
         filters.add(filter);
         later(onDone);
-        const topics = WILDCARD.test(filter) ? [...this.retained.keys()] : [filter];
+        const isListing = WILDCARD.test(filter) && this.listsWildcards;
+        const topics = isListing ? [...this.retained.keys()] : [filter];
         const listed = topics.filter((topic) => this.retained.has(topic) && matches(filter, topic));
         for (const topic of listed.slice(0, this.listingMax)) {
           const payload = this.retained.get(topic) ?? '';

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, beforeEach, describe, test } from 'node:test';
+import { systemClock } from '../../../node/common/system/system-clock.ts';
 import { FakeTree, TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
@@ -17,6 +18,7 @@ import {
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 describe('MQTT bridge with a faulty broker', () => {
   let tree = new FakeTree();
@@ -146,6 +148,74 @@ describe('MQTT bridge with a faulty broker', () => {
     assert.equal(bridge.status().refused, 2);
     tree.znodes.delete('/poison');
     await assertRetainedEquals(broker.url, tree);
+  });
+
+  /** Disconnects on matching topics, and counts the last wills. */
+  async function startStrictBroker(pattern: RegExp) {
+    const broker = await startAedes();
+    const rules = { pattern, wills: 0 };
+    broker.aedes.authorizePublish = (_client, { topic, payload }, done) => {
+      if (String(payload).includes('"offline"')) rules.wills += 1;
+      done(rules.pattern.test(topic) ? new Error('refused') : null);
+    };
+    return { broker, rules };
+  }
+
+  test('a character that makes the broker disconnect is named, and costs one last will', async () => {
+    const { broker, rules } = await startStrictBroker(/[ .]/);
+    const log = new RecordingLog();
+    const bridge = await startLeadingBridge(broker.url, tree, { log });
+    const refused = [1, 2, 3, 4].flatMap((it) => [`/a ${it}`, `/b.${it}`]);
+    for (const path of [...refused, '/c:1', '/plain']) tree.create(path, 'x');
+    await awaitCursor(broker.url, tree.zxid);
+    assert.deepEqual(
+      [rules.wills, log.count(/contain a (space|dot)/), log.count(/ACL/)],
+      [1, 2, 0],
+    );
+    assert.match(bridge.report().reason, /topics that contain a space or a dot, so/);
+    for (const path of refused) tree.znodes.delete(path);
+    await assertRetainedEquals(broker.url, tree);
+  });
+
+  test('a forbidden subtree costs few last wills, and converges once it is allowed', async () => {
+    const { broker, rules } = await startStrictBroker(/secret/);
+    let skippedMs = 0;
+    const clock = { ...systemClock, nowMs: () => systemClock.nowMs() + skippedMs };
+    const bridge = await startLeadingBridge(broker.url, tree, { clock });
+    const paths = ['/secret', ...Array.from({ length: 8 }, (_, i) => `/secret/${i}`)];
+    for (const path of paths) {
+      tree.create(path, 'x');
+      await awaitCursor(broker.url, tree.zxid);
+    }
+    const { wills } = rules;
+    assert.ok(wills <= 2, `${wills} last wills`);
+    skippedMs += 6 * 60_000;
+    tree.multi(paths, 'y');
+    await awaitCursor(broker.url, tree.zxid);
+    assert.equal(rules.wills, wills);
+    assert.match(bridge.report().reason, /disconnects on some topics/);
+    rules.pattern = /^$/;
+    skippedMs += 6 * 60_000;
+    tree.set('/secret/0', 'z');
+    await until('a resync', WAIT_MS, () => bridge.status().resyncs > 1);
+    await until('its end', WAIT_MS, () => bridge.report().state === 'publishing');
+    await awaitCursor(broker.url, tree.zxid);
+    await assertRetainedEquals(broker.url, tree);
+  });
+
+  test('a broker that keeps rejecting the login is asked ever more rarely', async () => {
+    const broker = await startAedes();
+    const attemptsAtMs: number[] = [];
+    broker.aedes.authenticate = (_client, _username, _password, done) => {
+      attemptsAtMs.push(performance.now());
+      done(null, false);
+    };
+    const limits = { backoffMinMs: 1, backoffMaxMs: 1, rejectedBackoffMaxMs: 150 };
+    startBridge(broker.url, tree, 1, { limits });
+    await until('five long pauses in a row', WAIT_MS, () => {
+      const times = attemptsAtMs.slice(-6);
+      return times.length === 6 && times.slice(1).every((it, i) => it - (times[i] ?? 0) >= 75);
+    });
   });
 
   test('a broker that rejects status topics and subscriptions does not block the stream', async () => {

@@ -52,7 +52,7 @@ describe('a broker with a packet size limit', { skip: mosquittoSkipReason() }, (
     assert.match(state, /"data":null,"dataOmitted":true,"dataLength":200040/);
 
     const before = clientIds();
-    assert.deepEqual([...new Set(before)], ['picket-1']);
+    assert.deepEqual([...new Set(before)], ['picket-1', 'picket-1-trial']);
     tree.set('/big0', 'y'.repeat(300_000));
     await awaitPublished(bridge, tree.zxid);
     assert.deepEqual(clientIds(), before, 'no further connection');

@@ -195,6 +195,15 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     seedsMax: 30,
   },
   {
+    name: 'refused-lock-not-repeated',
+    description: "a lock's report that the broker's ACL has refused counts as published",
+    file: 'server/mqtt/publisher',
+    from: 'this.lockRetry.schedule(() => this.retryLocks());',
+    to: '{}',
+    narrow: (plan) => ({ ...lockPlan('lossy')(plan), faults: [] }),
+    seedsMax: 20,
+  },
+  {
     name: 'locks-stay-when-switched-off',
     description: 'a leader without lock topics leaves those of its predecessor',
     file: 'server/mqtt/publisher',

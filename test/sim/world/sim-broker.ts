@@ -1,13 +1,19 @@
 /**
  * A simulated MQTT broker, with the real bridge on each board. Messages arrive in order after a
  * delay. When a process exits or a connection breaks, some in-flight messages still arrive,
- * unacknowledged. Depending on the plan, the broker also refuses events and restarts, with all, old
- * or none of its retained messages, and servers start with different settings. A floating
- * address moves to an empty broker, at random or when the leader dies.
+ * unacknowledged. Depending on the plan, the broker also refuses events and lock topics, and
+ * restarts with all, old or none of its retained messages, and servers start with different
+ * settings. A floating address moves to an empty broker, at random or when the leader dies.
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { MqttBridge, type MqttBridgeOptions } from '../../../node/server/mqtt/bridge.ts';
-import type { BrokerLink, LinkEvents, Payload } from '../../../node/server/mqtt/broker-link.ts';
+import type {
+  BrokerLink,
+  LinkEvents,
+  OnResponse,
+  Payload,
+  Refusal,
+} from '../../../node/server/mqtt/broker-link.ts';
 import { CatchUpService } from '../../../node/server/mqtt/catch-up/catch-up-service.ts';
 import type { PublishedHistory } from '../../../node/server/mqtt/catch-up/pages.ts';
 import { BRIDGE_LIMITS } from '../../../node/server/mqtt/limits.ts';
@@ -29,11 +35,17 @@ const RECONNECT_MS = 50;
 const BREAKS_ONE_IN = 1000;
 /** After this long without a message or a change, nothing is in flight or pending. */
 const QUIET_MS = 500;
-const LIMITS = { cursorWaitMs: 200, sweepQuietMs: 200, cursorEveryChanges: 64 };
+const LIMITS = {
+  ...{ cursorWaitMs: 200, sweepQuietMs: 200, cursorEveryChanges: 64 },
+  ...{ refusedRetryMinMs: 100, refusedRetryMaxMs: QUIET_MS / 2 },
+};
 
 const RESTARTS_ONE_IN = 1500;
 const OUTAGE_MAX_MS = 1500;
 const REFUSES_ONE_IN = 300;
+/** The ACL forbids lock topics during every other period of this length. */
+const ACL_PERIOD_MS = 1300;
+const NOT_AUTHORIZED: Refusal = { code: 0x87, text: '0x87 Not authorized', detail: undefined };
 
 const FAILOVER_CHECK_MS = 20;
 const FAILS_OVER_ONE_IN_CHECKS = 300;
@@ -234,6 +246,16 @@ export class SimBroker {
 
   // Called by clients
 
+  /** Unlike a discarded event, a lock topic is refused with a reason code. */
+  refusalOf(topic: string): Refusal | undefined {
+    const { nowMs } = this.time;
+    const isFaulty = this.kind === 'lossy' && this.breaksConnections;
+    const isForbidden = isFaulty && Math.floor(nowMs / ACL_PERIOD_MS) % 2 === 1;
+    if (!isForbidden || !topic.startsWith('picket/lock')) return undefined;
+    this.lastActiveMs = nowMs;
+    return NOT_AUTHORIZED;
+  }
+
   receive(topic: string, payload: string, isRetained: boolean, senderSid: number): void {
     if (topic.startsWith(CATCH_UP)) return this.forward(topic, payload);
     this.lastActiveMs = this.time.nowMs;
@@ -323,7 +345,7 @@ class SimLink implements BrokerLink, BrokerClient {
     });
   }
 
-  publish(topic: string, data: Payload, isRetained: boolean, onAck: () => void): void {
+  publish(topic: string, data: Payload, isRetained: boolean, onAck: OnResponse): void {
     if (!this.isUp) return;
     const payload = typeof data === 'string' ? data : Buffer.from(data).toString('latin1');
     if (topic.startsWith(CATCH_UP)) this.broker.onReplySent?.(topic, payload, this.sid);
@@ -331,10 +353,11 @@ class SimLink implements BrokerLink, BrokerClient {
     this.packets += 1;
     const { connection } = this;
     this.runAtBroker(connection, () => {
-      this.broker.receive(topic, payload, isRetained, this.sid);
+      const refusal = this.broker.refusalOf(topic);
+      if (refusal === undefined) this.broker.receive(topic, payload, isRetained, this.sid);
       this.runAtBoard(connection, () => {
         this.packets -= 1;
-        onAck();
+        onAck(refusal);
       });
     });
     if (this.prng.oneIn(BREAKS_ONE_IN) && this.broker.breaksConnections)

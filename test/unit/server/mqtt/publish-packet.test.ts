@@ -32,7 +32,11 @@ const MESSAGES = [
   { payload: '{}', properties: { responseTopic: 'r', correlationData: Buffer.alloc(200, 1) } },
 ];
 
-async function connect(t: TestContext, { protocolVersion, connack }: (typeof CONNACKS)[number]) {
+async function connect(
+  t: TestContext,
+  { protocolVersion, connack }: (typeof CONNACKS)[number],
+  limits = BRIDGE_LIMITS,
+) {
   const chunks: Buffer[] = [];
   const stream = new Duplex({
     read() {},
@@ -44,7 +48,7 @@ async function connect(t: TestContext, { protocolVersion, connack }: (typeof CON
   const client = new mqtt.MqttClient(() => stream, { protocolVersion, reconnectPeriod: 0 });
   client.messageIdProvider.allocate = () => 0x1234;
   const events = { onUp() {}, onEnd() {}, onMessage() {} };
-  const connection = new BrokerConnection(() => client, {}, BRIDGE_LIMITS, events);
+  const connection = new BrokerConnection(() => client, {}, limits, events);
   t.after(() => connection.drop('the test is over'));
   stream.push(Buffer.from(connack));
   await new Promise((resolve) => client.once('connect', resolve));
@@ -72,6 +76,38 @@ for (const login of CONNACKS) {
   });
 }
 
+test('packet ids wrap without harm, also onto a subscription whose SUBACK was dropped', async (t) => {
+  const { client, connection, stream, chunks } = await connect(t, CONNACKS[0]);
+  Reflect.deleteProperty(client.messageIdProvider, 'allocate');
+  connection.subscribe('a', 0, {}, () => {});
+  const message = { topic: 'a', payload: '', isRetained: false, properties: undefined };
+  let acknowledged = 0;
+  for (let round = 0; round < 66; round += 1) {
+    await setImmediate();
+    chunks.length = 0;
+    for (let i = 0; i < 1000; i += 1)
+      connection.publish({ ...message, onAck: () => acknowledged++ });
+    await setImmediate();
+    stream.push(Buffer.concat(chunks.flatMap((it) => [Buffer.from([0x40, 2]), it.subarray(-2)])));
+  }
+  await setImmediate();
+  assert.deepEqual([acknowledged, connection.isUp], [66_000, true]);
+});
+
+test('a lost PUBACK ends the connection, although later ones arrive, even with its id', async (t) => {
+  const limits = { ...BRIDGE_LIMITS, ackTimeoutMs: 300 };
+  const { connection, stream } = await connect(t, CONNACKS[0], limits);
+  const message = { topic: 'a', payload: '', isRetained: false, properties: undefined, onAck() {} };
+  connection.publish(message);
+  const deadlineMs = performance.now() + 10_000;
+  while (connection.isUp && performance.now() < deadlineMs) {
+    connection.publish(message);
+    stream.push(Buffer.from('40021234', 'hex'));
+    await setImmediate();
+  }
+  assert.equal(connection.isUp, false);
+});
+
 test('acknowledged messages are freed without a full garbage collection', async (t) => {
   const [rounds, bytes] = [50, 30_000];
   const { inFlightMax } = BRIDGE_LIMITS;
@@ -90,7 +126,7 @@ test('acknowledged messages are freed without a full garbage collection', async 
   for (let round = 0; round < rounds; round += 1) {
     const acks = Array.from({ length: inFlightMax }, () => {
       const payload = Buffer.alloc(bytes, 'x').toString();
-      return new Promise<void>((resolve) => outbox.publish('a', payload, false, resolve));
+      return new Promise((resolve) => outbox.publish('a', payload, false, resolve));
     });
     stream.push(Buffer.from('40021234'.repeat(inFlightMax), 'hex'));
     await Promise.all(acks);

@@ -65,6 +65,16 @@ class Bench {
     assert.equal(this.traffic, traffic);
     assert.equal(this.broker.openCheckLinks, 0);
   }
+
+  /** At most one connection in five minutes, which publishes at most `messagesMax` messages. */
+  assertRetriesRarely(messagesMax: number): void {
+    const { broker } = this;
+    const [{ checkLinks }, { length }] = [broker, broker.published];
+    this.run(HOUR_MS);
+    const retries = broker.checkLinks - checkLinks;
+    assert.ok(retries >= 10 && retries <= 12, `${retries} retries`);
+    assert.ok(broker.published.length - length <= retries * messagesMax);
+  }
 }
 
 function paths(count: number): string[] {
@@ -145,7 +155,6 @@ test('retries are bounded and reported in new fields, and the remedy works', () 
   broker.stores = (topic) => topic !== 'picket/state/n3';
   bench.lead().awaitState('diverged');
   bench.run(10_000);
-  bench.assertIdle();
   const report = bench.bridge.report();
   assert.deepEqual([report.state, report.reason], ['publishing', '']);
   assert.match(report.retained?.reason ?? '', /does not keep them.*picket mqtt resync/);
@@ -154,6 +163,7 @@ test('retries are bounded and reported in new fields, and the remedy works', () 
     ['mqtt_retained_wrong', 1],
     ['mqtt_retained_repairs', 2],
   ]);
+  bench.assertRetriesRarely(1);
   broker.stores = () => true;
   broker.publish('picket/cursor', '');
   bench.assertConverges();
@@ -165,7 +175,9 @@ test('a broker that is full gets a bounded number of repairs for a large tree', 
   bench.lead().run(HOUR_MS);
   assert.equal(bench.state, 'diverged');
   assert.ok((bench.bridge.report().retained?.repairs ?? 0) < 3000);
-  bench.assertIdle();
+  bench.assertRetriesRarely(8);
+  bench.broker.stores = () => true;
+  bench.assertConverges();
 });
 
 for (const [name, hidden, isRefused, repairs] of [
@@ -188,18 +200,17 @@ for (const [name, hidden, isRefused, repairs] of [
     const { reason = '', ...counts } = bench.bridge.report().retained ?? {};
     assert.deepEqual(counts, { state: 'unverified', wrong: 0, repairs });
     assert.match(reason, /let its user read/);
-    bench.assertIdle();
+    bench.assertRetriesRarely(0);
   });
 }
 
-test('a refused connection is tried three times, and leaves the state unverified', () => {
+test('a refused connection leaves the state unverified, and is rarely tried again', () => {
   const bench = new Bench(3);
   bench.broker.refusesCheckLinks = true;
   bench.lead().awaitState('unverified');
-  bench.assertIdle();
   assert.equal(bench.broker.checkLinks, 3);
+  bench.assertRetriesRarely(0);
   bench.broker.refusesCheckLinks = false;
-  bench.tree.set('/n0', 'second');
   bench.assertConverges();
 });
 
