@@ -197,15 +197,20 @@ export const SUITES = {
     releaseArgs: '--seed 1',
   },
   mqtt: {
-    about: "long MQTT tests, Node-RED, conda-forge's Mosquitto and MQTT 3.1.1; root, micromamba",
+    about: 'long MQTT tests, Node-RED, other brokers and MQTT 3.1.1; root, micromamba',
     steps: [
       'suites node-red',
+      'suites other-brokers',
       `${INSTALL} mosquitto condaMosquitto`,
       'integration/mqtt/brokers',
       '--long mqtt/failover.long',
       '--long mqtt/large-mirror',
     ],
     minutes: 10,
+  },
+  'other-brokers': {
+    about: "the MQTT bridge with Debian's RabbitMQ and NATS; uses apt-get",
+    steps: [`${INSTALL} otherBrokers`, '--long mqtt/other-brokers'],
   },
   'node-red': {
     about: "the manual's flow in Node-RED",
