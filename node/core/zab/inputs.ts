@@ -34,6 +34,11 @@ export type Input =
     }
   /** The connection to a peer's election port is up, or is closed or unreachable. */
   | { readonly type: 'electionLink'; readonly sid: number; readonly isUp: boolean }
+  /**
+   * Server `sid` has answered a `probeServer`. `shortestSessionMs` is the shortest timeout among
+   * this server's clients, or Infinity.
+   */
+  | { readonly type: 'probeAnswered'; readonly sid: number; readonly shortestSessionMs: number }
   /** A learner connected to this peer's quorum port. */
   | { readonly type: 'linkAccepted'; readonly link: number }
   /** Dial number `attempt` succeeded. */

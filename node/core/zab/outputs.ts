@@ -22,6 +22,10 @@ export type Output =
   | { readonly type: 'notify'; readonly to: number; readonly notification: Notification }
   /** Dial the quorum port of `sid`; answered by `linkUp` or `dialFailed` with `attempt`. */
   | { readonly type: 'dial'; readonly sid: number; readonly attempt: number }
+  /** Ask `sid` for a sign of life on a new connection; `probeAnswered` follows if it gives one. */
+  | { readonly type: 'probeServer'; readonly sid: number }
+  /** Replace the election connections to the voters, which may have died silently. */
+  | { readonly type: 'reconnectToVoters' }
   | { readonly type: 'send'; readonly link: number; readonly message: ZabMessage }
   /** Send SNAP with a tree that reflects all `apply` outputs so far, and no later ones. */
   | { readonly type: 'sendSnapshot'; readonly link: number }

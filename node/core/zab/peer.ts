@@ -137,6 +137,8 @@ export class ZabPeer extends PeerStatus {
         this.electorate.electionLink(input.sid, input.isUp);
         if (input.isUp) this.looking?.resendSoon();
         return this.carryOut(this.looking?.reviewCandidates());
+      case 'probeAnswered':
+        return this.learner?.monitor.deadLink.answered(input.sid, input.shortestSessionMs);
       case 'linkAccepted':
         return this.linkAccepted(input.link);
       case 'linkUp':

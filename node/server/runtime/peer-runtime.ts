@@ -438,6 +438,10 @@ export class PeerRuntime {
         return this.net?.election.send(output.to, output.notification);
       case 'dial':
         return this.net?.dial(output.sid, output.attempt);
+      case 'probeServer':
+        return this.probeServer(output.sid);
+      case 'reconnectToVoters':
+        return this.net?.election.reconnect(this.zab.verifier.participants);
       case 'send':
         return this.net?.send(output.link, output.message);
       case 'sendSnapshot':
@@ -573,6 +577,13 @@ export class PeerRuntime {
     const { verifier, isObserver } = this.zab;
     const slowdown = isObserver ? observerSlowdown(verifier) : 1;
     this.net?.election.startMonitoring(verifier.participants, slowdown);
+  }
+
+  private probeServer(sid: number): void {
+    this.net?.dialCheck.probeElectionPort(sid, (error) => {
+      if (error !== null) return;
+      this.step({ type: 'probeAnswered', sid, shortestSessionMs: this.clients.shortestSessionMs });
+    });
   }
 
   /** The next leader can then announce itself at once, also to an observer that it cannot dial. */

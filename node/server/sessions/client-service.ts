@@ -438,6 +438,14 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.admission.onCapacityFreed();
   }
 
+  /** The shortest timeout among the connected sessions; Infinity without any. */
+  get shortestSessionMs(): number {
+    let shortestMs = Number.POSITIVE_INFINITY;
+    for (const { session } of this.clients.values())
+      if (!session.id.isNone) shortestMs = Math.min(shortestMs, session.timeoutMs);
+    return shortestMs;
+  }
+
   // SessionHost
 
   nowMs(): number {

@@ -227,6 +227,10 @@ export function outputText(output: Output): string {
       return `from the leader: ${messageText(output.message)}`;
     case 'answerPing':
       return `answer on ${output.link}: PING ${zxidText(output.zxid)}`;
+    case 'probeServer':
+      return `probe server ${output.sid}`;
+    case 'reconnectToVoters':
+      return 'reconnect to the voters';
     case 'storeId':
       return `store the ensemble id ${output.ensemble.id}`;
     case 'learnerRefused':

@@ -3,7 +3,8 @@
  * A Picket leader announces its heartbeat interval, which is shorter than its tickTime, so a hung
  * leader is detected in a fraction of a second. Until this peer serves, the timeout is initLimit,
  * unless the leader also sends heartbeats during discovery and synchronization (early heartbeats).
- * A relaxed observer (../observers.ts) waits for syncLimit.
+ * A relaxed observer (../observers.ts) waits for syncLimit, unless dead-link-check.ts finds that
+ * only its connection has failed.
  *
  * If a check runs late, this process has stalled and may not have read the leader's messages. The
  * timeout then restarts, unless the last message is older than syncLimit.
@@ -11,6 +12,7 @@
 import type { Zxid } from '../../zxid.ts';
 import { DIGESTS_VERSION, type ZabContext } from '../context.ts';
 import type { Trailer, ZabMessage } from '../messages.ts';
+import { DeadLinkCheck } from './dead-link-check.ts';
 
 /** A join may pause for this share of the time that it has taken, which a retry would lose. */
 const JOIN_PATIENCE = 1 / 4;
@@ -18,6 +20,7 @@ const JOIN_PATIENCE = 1 / 4;
 export class LeaderMonitor {
   private readonly ctx: ZabContext;
   private readonly leader: number;
+  readonly deadLink: DeadLinkCheck;
   /** Start of the current timeout: the last message, or the last stall of this process. */
   private sinceMs: number;
   private lastReceivedMs: number;
@@ -54,6 +57,7 @@ export class LeaderMonitor {
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
     this.leader = leader;
+    this.deadLink = new DeadLinkCheck(ctx, leader);
     this.earlyHeartbeatMs = ctx.heartbeats.intervalOf(leader);
     this.sinceMs = ctx.nowMs;
     this.lastReceivedMs = ctx.nowMs;
@@ -64,6 +68,7 @@ export class LeaderMonitor {
     if (!this.isPaused)
       this.ctx.heartbeats.recordGap(leader, lastReceivedMs, servingSinceMs, intervalMs);
     this.isInDoubt = false;
+    this.deadLink.reset();
     this.lastReceivedMs = this.ctx.nowMs;
     this.sinceMs = this.ctx.nowMs;
   }
@@ -107,7 +112,7 @@ export class LeaderMonitor {
 
   /** When a relaxed observer must doubt what its leader last reported; otherwise Infinity. */
   get staleAtMs(): number {
-    if (this.relaxedMs === 0 || this.isPaused) return Number.POSITIVE_INFINITY;
+    if (!this.awaitsRelaxedPing) return Number.POSITIVE_INFINITY;
     return this.lastReceivedMs + this.relaxedMs + this.ctx.heartbeats.timeoutMs();
   }
 
@@ -149,13 +154,16 @@ export class LeaderMonitor {
   }
 
   deadlineMs(isServing: boolean): number {
-    const timeoutAtMs = this.sinceMs + this.limitMs(isServing) + 1;
-    return this.respondsByTimer ? Math.min(timeoutAtMs, this.unaskedResponseAtMs) : timeoutAtMs;
+    let dueMs = this.sinceMs + this.limitMs(isServing) + 1;
+    if (this.awaitsRelaxedPing) dueMs = Math.min(dueMs, this.deadLink.deadlineMs(this.relaxedMs));
+    return this.respondsByTimer ? Math.min(dueMs, this.unaskedResponseAtMs) : dueMs;
   }
 
   /** The reason to abandon the leader, or null. */
   check(isServing: boolean): string | null {
     const { nowMs, pausedMs, syncLimitMs } = this.ctx;
+    if (this.awaitsRelaxedPing && this.deadLink.tick(this.relaxedMs))
+      return `answers new connections, but this one was silent for ${Math.round(this.silenceMs)} ms`;
     const limitMs = this.limitMs(isServing);
     if (nowMs - this.sinceMs <= limitMs) return null;
     const silenceMs = nowMs - this.lastReceivedMs;
@@ -168,6 +176,10 @@ export class LeaderMonitor {
     this.ctx.heartbeats.suspect(this.leader, this.boot, this.lastReceivedMs);
     if (!isServing) this.ctx.heartbeats.recordTimeout(this.leader);
     return `did not respond for ${Math.round(silenceMs)} ms`;
+  }
+
+  private get awaitsRelaxedPing(): boolean {
+    return this.relaxedMs > 0 && !this.isPaused;
   }
 
   private get intervalMs(): number {

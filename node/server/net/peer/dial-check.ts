@@ -43,6 +43,8 @@ type ProbeCallback = (error: Error | null) => void;
 interface Check extends CheckedServer {
   dueAtMs: number;
   hasResult?: true;
+  /** `retest` waits for a test that began after it. */
+  retest?: 'wanted' | 'running' | undefined;
   /** Consecutive failures, and the last of them. */
   failures: number;
   error: Error | null;
@@ -59,6 +61,7 @@ export class DialCheck {
   private readonly options: DialCheckOptions;
   private checks = new Map<number, Check>();
   private readonly sockets = new Set<Socket>();
+  private onRetested: (() => void) | null = null;
   private isClosed = false;
   private timeoutMs = TIMEOUT_MS;
 
@@ -97,6 +100,17 @@ export class DialCheck {
       this.checks.set(server.sid, check);
       if (check.dueAtMs <= nowMs) void this.run(check);
     }
+    this.endRetest();
+  }
+
+  /** Tests all servers now, and calls `done` once `failedDials` has the results. */
+  retest(done: () => void): void {
+    this.onRetested = done;
+    for (const check of this.checks.values()) {
+      check.retest = 'wanted';
+      if (check.dueAtMs !== Number.POSITIVE_INFINITY) void this.run(check);
+    }
+    this.endRetest();
   }
 
   /** Tests both ports once. With `boot`, that incarnation must be the one that responds. */
@@ -105,6 +119,11 @@ export class DialCheck {
       if (error === null) this.dial(sid, 'quorum', null, done);
       else done(error);
     });
+  }
+
+  /** Succeeds only if the process responds; its kernel or a proxy may accept the connection. */
+  probeElectionPort(sid: number, done: ProbeCallback): void {
+    this.dial(sid, 'election', null, done);
   }
 
   close(): void {
@@ -116,6 +135,7 @@ export class DialCheck {
     const { tickTimeMs, timers, log } = this.options;
     const { sid, isVoter } = check;
     check.dueAtMs = Number.POSITIVE_INFINITY;
+    check.retest &&= 'running';
     const error = await new Promise<Error | null>((resolve) => this.probe(sid, null, resolve));
     if (this.isClosed || this.checks.get(sid) !== check) return;
     if (isVoter && error === null && check.failures >= FAILURES_TO_REPORT)
@@ -129,6 +149,16 @@ export class DialCheck {
     const intervalMs = INTERVAL_TICKS_PER_SERVER * tickTimeMs * this.checks.size;
     const retryMs = check.failures < FAILURES_TO_REPORT ? 0 : RETRY_MS;
     check.dueAtMs = timers.nowMs() + (error === null ? Math.max(intervalMs, RETRY_MS) : retryMs);
+    if (check.retest === 'wanted') return this.run(check);
+    if (error === null || check.failures >= FAILURES_TO_REPORT) check.retest = undefined;
+    this.endRetest();
+  }
+
+  private endRetest(): void {
+    const done = this.onRetested;
+    if (done === null || [...this.checks.values()].some(({ retest }) => retest)) return;
+    this.onRetested = null;
+    done();
   }
 
   private dial(sid: number, port: PeerPortName, boot: string | null, done: ProbeCallback): void {

@@ -265,6 +265,12 @@ export class ElectionPort {
     }
   }
 
+  /** Replaces the connections to `sids`. */
+  reconnect(sids: ReadonlySet<number>): void {
+    for (const sid of sids) this.disconnect(sid);
+    this.redial(sids);
+  }
+
   /** Connects to incarnation `boot` of a server, replacing a connection to an earlier one. */
   keepLink(sid: number, boot: string): void {
     const slot = this.isClosed ? null : this.getOrCreateSlot(sid);

@@ -106,6 +106,40 @@ test('a relaxed observer waits for syncLimit, unless a voter is looking for a le
   assert.ok(servesForMs(driver) < 5000);
 });
 
+/** When a silent leader is left, if it answers the probes from `backAtMs` on. */
+function leavesAtMs(backAtMs: number, shortestSessionMs = Number.POSITIVE_INFINITY): number {
+  const driver = relaxedLearner(4);
+  const startMs = driver.nowMs;
+  while (driver.peer.isServing) {
+    driver.advance(driver.peer.deadlineMs - driver.nowMs);
+    const probes = driver.outputs.filter((it) => it.type === 'probeServer');
+    for (const { sid } of driver.nowMs - startMs >= backAtMs ? probes : [])
+      driver.step({ type: 'probeAnswered', sid, shortestSessionMs });
+  }
+  return Math.round(driver.nowMs - startMs);
+}
+
+test('a relaxed observer leaves a silent link whose leader answers a new connection', () => {
+  assert.equal(leavesAtMs(0), 1900);
+  assert.equal(leavesAtMs(0, 4000), 1700);
+});
+
+test('after an outage, TCP gets as long again to retransmit, if the sessions allow it', () => {
+  assert.deepEqual([leavesAtMs(3000), leavesAtMs(3000, 30_000)], [7200, 7200]);
+  assert.deepEqual([leavesAtMs(3000, 10_000), leavesAtMs(3000, 4000)], [5667, 3700]);
+});
+
+test('a ping cancels the verdict on a link, and outdates the probes', () => {
+  const driver = relaxedLearner(4);
+  const leader = driver.peer.leaderSid;
+  const answer = { type: 'probeAnswered', sid: leader, shortestSessionMs: 4000 } as const;
+  driver.advance(1600);
+  driver.step(answer);
+  driver.receive({ type: 'ping', zxid: 0, sessions: [] });
+  driver.step(answer);
+  assert.equal(servesForMs(driver), 10_001);
+});
+
 test('the wait for a slow ping does not raise the heartbeat timeout', () => {
   const driver = relaxedLearner(4);
   for (const _ of [1, 2, 3]) driver.wait(1000).receive({ type: 'ping', zxid: 0, sessions: [] });
