@@ -57,7 +57,12 @@ export function decodeBoardBody(bytes: Uint8Array): BoardReport {
     ...readStats(fields),
     ...(fields.has('voting') && { voting: readVoting(toFieldMap(fields.get('voting'))) }),
     ...(fields.has('volunteersFor') && { volunteersFor: readText(fields, 'volunteersFor') }),
+    ...readDialRound(fields),
   };
+}
+
+function readDialRound(fields: ReadonlyMap<string, unknown>): { dialRound?: number } {
+  return fields.has('dialRound') ? { dialRound: readCount(fields, 'dialRound') } : {};
 }
 
 function readVoting(fields: ReadonlyMap<string, unknown>): VotingReport {
@@ -82,9 +87,10 @@ function readHalt(fields: ReadonlyMap<string, unknown>): BoardHalt {
   };
 }
 
-export function encodeBoardsBody({ news, mayFail, mayGo, voters }: BoardsMessage): Uint8Array {
+export function encodeBoardsBody(message: BoardsMessage): Uint8Array {
+  const { news, mayFail, mayGo, voters, dialRound } = message;
   const boards = news.map((board) => ({ ...board, reason: truncate(board.reason) }));
-  return encodeCbor({ news: boards, mayFail, mayGo, ...(voters && { voters }) });
+  return encodeCbor({ news: boards, mayFail, mayGo, ...(voters && { voters }), ...(dialRound !== undefined && { dialRound }) });
 }
 
 export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'> {
@@ -96,6 +102,7 @@ export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'>
     mayFail,
     mayGo: readList(fields, 'mayGo').filter((sid) => typeof sid === 'number'),
     ...(fields.has('voters') && { voters: readVoters(toFieldMap(fields.get('voters'))) }),
+    ...readDialRound(fields),
   };
 }
 

@@ -46,6 +46,8 @@ export interface BoardReport extends BoardDetails {
   readonly voting?: VotingReport;
   /** Its `picket.leader.prefer`, while it is a voter in that domain and fit to take over. */
   readonly volunteersFor?: string;
+  /** From a voter with that key: the leader's last round of dial tests that it has completed. */
+  readonly dialRound?: number;
 }
 
 /** The failure domains that a board's own zoo.cfg gives it. */

@@ -328,6 +328,8 @@ export interface BoardsMessage {
   readonly mayGo: readonly number[];
   /** Absent unless the leader has `picket.voters`. */
   readonly voters?: VoterSummary;
+  /** Asks the voters to test their connections to each other, before a leadership transfer. */
+  readonly dialRound?: number;
 }
 
 /** The leader sends the ensemble id. A learner echoes a provisional id once it has stored it. */

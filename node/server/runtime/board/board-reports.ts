@@ -135,6 +135,7 @@ export class BoardReports {
       previous?.link !== link || hasChanged(previous.report, report) || report.asksToGo;
     if (isChanged) this.markChanged();
     if (isChanged) this.refresh();
+    this.preferred.handleReport();
   }
 
   /** As learner: handles the leader's view of all boards. */
@@ -158,6 +159,11 @@ export class BoardReports {
       }
     }
     this.views.publishView();
+    if (message.dialRound !== undefined) this.lockout.checkDials();
+    this.preferred.handleSummary(message, () => {
+      this.markChanged();
+      this.refresh();
+    });
   }
 
   /** Call before passing the input to the Zab state machine (`ZabPeer`). */
@@ -242,7 +248,8 @@ export class BoardReports {
     const links = `${isEncrypted()} ${this.known.failedDials.map(({ sid }) => sid)}`;
     const { voting } = this.voters.reportFields;
     const { volunteersFor } = this.preferred.reportFields;
-    const state = `${links} ${reason} ${onRestart} ${voting?.hasVote} ${volunteersFor}`;
+    const preference = `${volunteersFor} ${this.preferred.summaryFields.dialRound}`;
+    const state = `${links} ${reason} ${onRestart} ${voting?.hasVote} ${preference}`;
     if (state !== this.reportedState) this.markChanged();
     this.reportedState = state;
     this.refresh();
@@ -280,6 +287,7 @@ export class BoardReports {
       mayFail: this.risks.failureTolerance() ?? -1,
       mayGo: this.permissions.sids,
       ...this.voters.summaryFields,
+      ...this.preferred.summaryFields,
     };
     for (const { link } of receivers) send(link, message);
   }
