@@ -31,6 +31,11 @@ export type LinkFault =
       readonly afterMs: number;
       readonly silences: 'all' | 'quorum';
     }
+  /**
+   * One board is cut off from the others for `forMs`. Its connections to them then stay open but
+   * never deliver data again, while new ones work.
+   */
+  | { readonly kind: 'routerRestart'; readonly target: number | 'leader' }
   /** The next leader's follower freezes during synchronization, while the third voter restarts. */
   | { readonly kind: 'freezeFollower' }
   /** Nobody can dial a voter's quorum port for `forMs`, and the leader changes. */
@@ -50,6 +55,8 @@ export interface Deadline {
   readonly description: string;
   /** The sid that some server must report as a duplicate. */
   readonly conflictSid?: number;
+  /** This board, which may be an observer, must have a working link to the leader. */
+  readonly reconnected?: SimBoard;
   /** This board must not have lost its role meanwhile. */
   readonly undisturbed?: { readonly board: SimBoard; readonly sinceMs: number };
 }
@@ -57,6 +64,8 @@ export interface Deadline {
 const FREEZE_LIMIT_MS = 2000;
 const OUTAGE_LIMIT_MS = 3000;
 const BRIEF_OUTAGE_LIMIT_MS = CAP_MS + 2000;
+/** An outage of this length may swallow an observer's first probe of its leader. */
+const NOTICED_OUTAGE_MS = 500;
 /** If the configured address does not respond, a copy must first wait for a probe. */
 const CLONE_LIMIT_MS = 4000;
 export const BLOCKED_PORT_LIMIT_MS = 10_000;
@@ -95,6 +104,12 @@ export class LinkFaults {
         return true;
       case 'outage':
         this.triggerInPhase(leader, fault, () => this.outage(fault.silences, forMs));
+        return true;
+      case 'routerRestart':
+        this.restartRouter(
+          fault.target === 'leader' ? leader : this.ensemble.board(fault.target),
+          forMs,
+        );
         return true;
       case 'freezeFollower':
         this.freezeFollower(leader, forMs);
@@ -156,6 +171,31 @@ export class LinkFaults {
       const limitMs = forMs < CAP_MS ? BRIEF_OUTAGE_LIMIT_MS : OUTAGE_LIMIT_MS;
       this.addDeadline(limitMs, {
         description: `an outage of ${forMs} ms ended`,
+      });
+    });
+  }
+
+  private restartRouter(board: SimBoard, forMs: number): void {
+    const { boards, network, log } = this.ensemble;
+    const others = boards.filter((it) => it !== board).map(({ host }) => host);
+    const setLinks = (action: 'cut' | 'heal'): void => {
+      for (const other of others) {
+        network[action](board.host, other);
+        network[action](other, board.host);
+      }
+    };
+    log.note(board.sid, 'its router restarts, and forgets all connections');
+    setLinks('cut');
+    for (const other of others) network.silence([board.host, other], null);
+    this.undoAfter(forMs, () => {
+      log.note(board.sid, 'its router is back');
+      setLinks('heal');
+      // An observer that has noticed the outage gives TCP as long again to retransmit.
+      const isPatient = board.config.isObserver && forMs > NOTICED_OUTAGE_MS;
+      const patienceMs = isPatient ? Math.min(forMs, 3000) + 1000 : 0;
+      this.addDeadline(BRIEF_OUTAGE_LIMIT_MS + patienceMs, {
+        description: `the router of server ${board.sid} was down for ${forMs} ms`,
+        reconnected: board,
       });
     });
   }

@@ -31,6 +31,7 @@ import {
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
 import { generatePreferencePlan } from './preference-plans.ts';
+import { generateRepeatPlan } from './repeat-plans.ts';
 import { generateReconfigPlan } from './reconfig-plans.ts';
 import { run } from './run.ts';
 import { generateSelfCarePlan } from './self-care/scenarios.ts';
@@ -62,6 +63,7 @@ const HELP = `usage: npm run soak -- [options]
   --self-care     all default faults, with repair, scrubbing and automatic voters
   --standbys      automatic voters with undervoltage, heat and volatile storage
   --prefer        all default faults, with a preferred failure domain for the leader
+  --repeats       the same fault strikes the same board again and again
   --identity      faults during the ensemble id agreement, and foreign SD cards
   --hosts         servers, host agents and the supervisor fail
   --words         dying gasps are forged, replayed, late, repeated or lost
@@ -106,6 +108,7 @@ const { values } = parseArgs({
     reconfig: { type: 'boolean', default: false },
     'self-care': { type: 'boolean', default: false },
     prefer: { type: 'boolean', default: false },
+    repeats: { type: 'boolean', default: false },
     standbys: { type: 'boolean', default: false },
     mqtt: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
@@ -146,6 +149,7 @@ const CAMPAIGNS = [
   ['reconfig', generateReconfigPlan],
   ['self-care', generateSelfCarePlan],
   ['prefer', generatePreferencePlan],
+  ['repeats', generateRepeatPlan],
   ['standbys', generateStandbyPlan],
   ['mqtt', generateMqttPlan],
   ['identity', generateIdentityPlan],

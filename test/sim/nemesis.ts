@@ -6,6 +6,7 @@ import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import type { ApplicationFaults } from './applications/faults.ts';
 import type { Checker } from './checkers/checker.ts';
 import type { SimEnsemble } from './ensemble.ts';
+import type { LinkFault } from './link-faults.ts';
 import { faultName, type Plan, type Target, type TimedFault } from './plan.ts';
 import type { Strike } from './reconfig-faults.ts';
 import { Reconfigurer } from './reconfigurer.ts';
@@ -147,6 +148,7 @@ export class Nemesis implements Checker {
       case 'freezeLeader':
       case 'freezeFollower':
       case 'outage':
+      case 'routerRestart':
       case 'blockPort':
       case 'clone':
         return this.ensemble.linkFaults.begin(fault, fault.forMs) ? () => undefined : null;
@@ -186,7 +188,7 @@ export class Nemesis implements Checker {
   }
 
   private injectOnBoard(
-    fault: Exclude<Extract<TimedFault, { target: Target }>, { kind: 'clone' | 'blockPort' }>,
+    fault: Exclude<Extract<TimedFault, { target: Target }>, { kind: LinkFault['kind'] }>,
     board: SimBoard,
   ): (() => void) | null {
     const { network, log } = this.ensemble;

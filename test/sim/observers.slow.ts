@@ -83,6 +83,18 @@ function disguiseAsOlder(stage: Stage, sid: number): void {
 }
 
 for (const [kind, plan] of Object.entries(KINDS)) {
+  test(`${kind} finds the next leader although its election connections are dead`, () =>
+    Stage.run(
+      async (stage) => {
+        const board = distant(stage);
+        await stage.advance(3000);
+        stage.ensemble.linkFaults.begin({ kind: 'routerRestart', target: board.sid }, 1);
+        stage.leader.cutPower();
+        await until(stage, () => isLedBy(board, stage), 6000);
+      },
+      newBoards(3, 1, plan),
+    ));
+
   test(`${kind} serves reads through pauses of its uplink, up to syncLimit`, () =>
     Stage.run(
       async (stage) => {
@@ -114,6 +126,28 @@ for (const [kind, plan] of Object.entries(KINDS)) {
     ));
 
   for (const timeoutMs of [4000, 10_000]) {
+    for (const phaseMs of [0, 330, 660, 990, 1320]) {
+      test(`sessions on ${kind} outlast its router: ${timeoutMs} ms, +${phaseMs}`, () =>
+        Stage.run(
+          async (stage) => {
+            const board = distant(stage);
+            const zk = await connectBeside(stage, board, timeoutMs);
+            const lock = await zk.lock('/lock');
+            const stock = await stage.connectStock('java', board, timeoutMs);
+            const { link } = stock;
+            await stage.advance(timeoutMs + phaseMs);
+            const { sessions } = stage.leader.peer?.replica.tree ?? assert.fail();
+            stage.ensemble.linkFaults.begin({ kind: 'routerRestart', target: board.sid }, 1);
+            await stage.advance(2500);
+            assert.ok((await stage.measure(zk.sync())) < 200);
+            await stage.advance(2 * timeoutMs);
+            assert.equal([...sessions.entries()].length, 2);
+            if (timeoutMs > 4000) assert.ok(lock.isHeld && stock.link === link);
+          },
+          newBoards(3, 1, plan),
+        ));
+    }
+
     for (const phaseMs of [0, 450, 900]) {
       test(`holders on ${kind} outlast the unplugged leader: ${timeoutMs} ms, +${phaseMs}`, () =>
         Stage.run(

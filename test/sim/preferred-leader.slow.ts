@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LEASE_PATH, MARKER_PATH, TURN_PATH } from '../../node/core/boards/restart-turn.ts';
+import { parseServerStats } from '../../node/core/boards/server-stats.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { formatServerLine } from '../../node/core/zab/membership/server-line.ts';
 import { createFinding } from '../helpers/boards/fake-board.ts';
@@ -141,6 +142,32 @@ describe('a leader outside the preferred domain', () => {
     await sites.runFor(2000);
     await sites.expectNoChange(26_000);
     await sites.expectLeader(1, 10_000);
+  });
+
+  it('waits longer for a voter that keeps failing as the leader', async () => {
+    const sites = await Sites.start();
+    for (const _ of [1, 2]) {
+      await sites.expectLeader(1, 35_000);
+      await sites.runFor(2000);
+      await sites.restart(sites.home);
+    }
+    await sites.expectNoChange(115_000);
+    await sites.expectLeader(1, 10_000);
+  });
+
+  it('waits while a follower has just lost its link to the successor', async () => {
+    const sites = await Sites.start({}, ({ ensemble }) => {
+      for (const board of ensemble.boards) board.stats = parseServerStats({ version: '0.7.0' });
+    });
+    const { network } = sites.ensemble;
+    const follower = sites.ensemble.board(2);
+    await sites.runFor(21_000);
+    network.cut(follower.host, sites.home.host);
+    network.cut(sites.home.host, follower.host);
+    await sites.expectNoChange(40_000);
+    assert.ok((follower.peer?.roleMs ?? 0) > 60_000);
+    network.healAll();
+    await sites.expectLeader(1, 15_000);
   });
 
   it('remembers that a voter had damaged data', async () => {

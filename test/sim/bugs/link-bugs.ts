@@ -2,6 +2,7 @@
 import type { LinkFault } from '../link-faults.ts';
 import { generateLinkPlan } from '../link-plans.ts';
 import type { Plan } from '../plan.ts';
+import { generateRouterPlan } from '../repeat-plans.ts';
 import type { Bug, Patch } from './bug.ts';
 
 function only(kind: LinkFault['kind']): (plan: Plan) => Plan {
@@ -41,6 +42,15 @@ export const LINK_BUGS: readonly Bug[] = [
     to: 'this.sinceMs = nowMs; if (true)',
     seedsMax: 10,
     narrow: only('freezeLeader'),
+  },
+  {
+    name: 'dead-link-taken-for-a-pause',
+    description: 'an observer waits for syncLimit on a connection that has died silently',
+    file: 'core/zab/peer',
+    from: 'this.learner?.monitor.deadLink.answered(input.sid, input.shortestSessionMs)',
+    to: 'undefined',
+    seedsMax: 10,
+    narrow: ({ seed }) => generateRouterPlan(seed, 20_000),
   },
   {
     name: 'frozen-follower-holds-its-leader',

@@ -1,6 +1,7 @@
 /** Bugs in leadership transfer: see node/core/zab/leader/leadership-transfer.ts. */
 import { generateLeaderPlan, type Plan, type TimedFault } from '../plan.ts';
 import { generatePreferencePlan } from '../preference-plans.ts';
+import { generateFlappingLeaderPlan } from '../repeat-plans.ts';
 import type { Bug } from './bug.ts';
 
 /** Stops one leader after another gracefully. */
@@ -42,6 +43,24 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     to: '',
     narrow: preferencePlan([1], { kind: 'handOver', target: 1, atMs: 36_000, forMs: 1 }),
     seedsMax: 5,
+  },
+  {
+    name: 'preference-forgets-failures',
+    description: 'a preferred voter gets the leadership back after 30 s, however often it fails',
+    file: 'server/runtime/board/preferred-leader',
+    from: 'rules.recordFailure(this.known.nowMs, formerLeader);',
+    to: ';',
+    narrow: ({ seed }) => generateFlappingLeaderPlan(seed),
+    seedsMax: 5,
+  },
+  {
+    name: 'preference-trusts-old-dial-tests',
+    description: 'leadership goes to a voter that a follower has just lost its link to',
+    file: 'server/runtime/board/preferred-leader',
+    from: 'if (isTesting) return;',
+    to: '',
+    seedsMax: 0,
+    test: 'sim/preferred-leader.slow',
   },
   {
     name: 'preference-moves-within-the-domain',

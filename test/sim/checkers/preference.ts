@@ -3,10 +3,13 @@
  * - Such a transfer leads from outside the domain to a voter in it that has the key, and whose
  *   process has not transferred leadership within `RECOVERY_MS`.
  * - It comes at least `SERVED_MS` after the leader took office.
+ * - After the second failure of a leader that a process has witnessed, and after each further one,
+ *   it waits at least twice as long before it returns the leadership.
  * - Once the faults are healed, the leader is in the domain within `DEADLINE_MS`, or
  *   `RECOVERY_MS` later if the voters there must wait or a transfer has failed. It then stays.
+ *   Longer waits take too long to simulate.
  */
-import { RECOVERY_MS, SERVED_MS } from '../../../node/core/boards/leader-preference.ts';
+import { RECOVERY_MS, SERVED_MS, servedMsAfter } from '../../../node/core/boards/leader-preference.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
@@ -16,6 +19,25 @@ import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'preference';
 const DEADLINE_MS = 3 * SERVED_MS;
+
+/** What one process has seen of the leaders. */
+class Witness {
+  leader = -1;
+  hasSeenTransfer = false;
+  /** When each server lost its leadership without a transfer, on the witness's clock. */
+  readonly failuresMs = new Map<number, number[]>();
+  /** How often each has lost it in any way. A transfer that goes wrong looks like a failure. */
+  readonly losses = new Map<number, number>();
+
+  recordLeader(leader: number, nowMs: number): void {
+    const { leader: former, failuresMs, losses, hasSeenTransfer } = this;
+    this.leader = leader;
+    this.hasSeenTransfer = false;
+    if (former === leader) return;
+    losses.set(former, (losses.get(former) ?? 0) + 1);
+    if (!hasSeenTransfer) failuresMs.set(former, [...(failuresMs.get(former) ?? []), nowMs]);
+  }
+}
 
 export class Preference implements Checker {
   private readonly scene: CheckerContext;
@@ -29,6 +51,7 @@ export class Preference implements Checker {
   private readonly failedSids = new Set<number>();
   /** Leaders that have begun a transfer. One that a fault began may outlast the faults. */
   private readonly leavingSids = new Set<number>();
+  private readonly witnesses = new Map<number, Witness>();
 
   constructor(scene: CheckerContext, setup: PreferenceSetup) {
     this.scene = scene;
@@ -36,6 +59,7 @@ export class Preference implements Checker {
   }
 
   onStart({ sid }: SimBoard): void {
+    this.witnesses.set(sid, new Witness());
     this.transferredAtMs.delete(sid);
     this.ledSinceMs.delete(sid);
     this.failedSids.delete(sid);
@@ -45,6 +69,8 @@ export class Preference implements Checker {
   onZabStep(board: SimBoard, input: Input, outputs: readonly Output[]): void {
     const { sid, clock, peer } = board;
     if (input.type === 'transferLeadership' && this.ledSinceMs.has(sid)) this.leavingSids.add(sid);
+    const witness = this.witnesses.get(sid) ?? new Witness();
+    if (input.type === 'message' && input.message.type === 'succeed') witness.hasSeenTransfer = true;
     if (input.type === 'boardDegraded') this.excusedSids.add(sid);
     if (input.type === 'transferLeadership' && input.cause === 'preference')
       this.checkTransfer(board, outputs);
@@ -55,6 +81,7 @@ export class Preference implements Checker {
         this.failedSids.delete(sid);
       }
       if (output.type !== 'role') continue;
+      if (output.role !== 'looking') witness.recordLeader(output.leader, clock.monotonicMs());
       this.leavingSids.delete(sid);
       const hasLed = this.ledSinceMs.delete(sid);
       if (hasLed && peer?.peer.flushPendingSinceMs != null) this.excusedSids.add(sid);
@@ -74,8 +101,14 @@ export class Preference implements Checker {
     };
     const startMs = ensemble.time.nowMs;
     await run(startMs + DEADLINE_MS, isSettled);
-    const mustWait = this.failedSids.size > 0 || voters.every((sid) => this.excusedSids.has(sid));
-    if (voters.length > 0 && mustWait) await run(startMs + RECOVERY_MS + DEADLINE_MS, isSettled);
+    const waitMs = Math.max(
+      this.failedSids.size > 0 ? RECOVERY_MS : 0,
+      Math.min(...voters.map((sid) => this.longestWaitMs(sid))),
+    );
+    if (!isSettled() && voters.length > 0) {
+      if (waitMs > RECOVERY_MS) return;
+      await run(startMs + waitMs + DEADLINE_MS, isSettled);
+    }
     const waitedMs = Math.round(ensemble.time.nowMs - startMs);
     if (!isSettled())
       throw new Violation(RULE, `after ${waitedMs} ms, board ${ensemble.leader?.sid} leads`);
@@ -83,6 +116,12 @@ export class Preference implements Checker {
     await run(ensemble.time.nowMs + 1.5 * SERVED_MS, () => ensemble.leader !== leader);
     if (ensemble.leader !== leader)
       throw new Violation(RULE, `board ${leader?.sid} stops leading without a fault`);
+  }
+
+  /** Beyond `DEADLINE_MS`, which covers the wait after a single failure. */
+  private longestWaitMs(sid: number): number {
+    const losses = Math.max(...[...this.witnesses.values()].map((it) => it.losses.get(sid) ?? 0));
+    return Math.max(this.excusedSids.has(sid) ? RECOVERY_MS : 0, servedMsAfter(losses) - SERVED_MS);
   }
 
   private checkTransfer(leader: SimBoard, outputs: readonly Output[]): void {
@@ -100,6 +139,10 @@ export class Preference implements Checker {
       if (!homeSids.includes(sid) || sid === outdatedSid) fail(`to board ${sid}, an outsider`);
       const agoMs = clock.monotonicMs() - (this.transferredAtMs.get(sid) ?? -Infinity);
       if (agoMs < RECOVERY_MS) fail(`to board ${sid}, which did so ${Math.round(agoMs)} ms ago`);
+      const failuresMs = this.witnesses.get(leader.sid)?.failuresMs.get(sid) ?? [];
+      const quietMs = Math.round(leader.clock.monotonicMs() - (failuresMs.at(-1) ?? -Infinity));
+      if (failuresMs.length > 1 && quietMs < SERVED_MS * 2 ** (failuresMs.length - 1))
+        fail(`to board ${sid}, ${quietMs} ms after its failure number ${failuresMs.length}`);
     }
   }
 }

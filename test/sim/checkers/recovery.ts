@@ -1,6 +1,7 @@
 /**
  * If the only faults are those of link-faults.ts, one at a time, then a leader and all live voters
- * serve again by each deadline. A duplicate server is reported and does not disturb the original.
+ * serve again by each deadline. So does an observer whose connections have died. A duplicate server
+ * is reported and does not disturb the original.
  */
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import type { Deadline } from '../link-faults.ts';
@@ -33,7 +34,7 @@ export class Recovery implements Checker {
     if (problem !== null) throw new Violation(RULE, `${problem} ${deadline.description}`);
   }
 
-  private findProblem({ conflictSid, undisturbed }: Deadline): string | null {
+  private findProblem({ conflictSid, undisturbed, reconnected }: Deadline): string | null {
     const { boards, time } = this.scene.ensemble;
     const voters = boards.filter(
       ({ isRunning, host, config }) => isRunning && !host.frozen && !config.isObserver,
@@ -42,6 +43,11 @@ export class Recovery implements Checker {
     if (leader === undefined) return 'no leader serves';
     const notServing = voters.find((it) => !it.isServing || it.peer?.peer.leaderSid !== leader.sid);
     if (notServing !== undefined) return `server ${notServing.sid} does not serve`;
+    const leading = leader.peer?.peer.leading;
+    const learners = [...(leading?.learners ?? [])];
+    const isHeard = learners.some((it) => it.sid === reconnected?.sid && leading?.isResponsive(it));
+    if (reconnected !== undefined && reconnected !== leader && !(isHeard && reconnected.isServing))
+      return `server ${reconnected.sid} has not rejoined`;
     if (undisturbed !== undefined) {
       const { board, sinceMs } = undisturbed;
       // Allow 10 ms, because the board's clock may be a little slow.
