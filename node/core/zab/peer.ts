@@ -24,7 +24,7 @@ import { History, type HistoryState } from './history.ts';
 import { PeerIncarnations } from './incarnations.ts';
 import type { Input } from './inputs.ts';
 import { Leader } from './leader/leader.ts';
-import { DialBackoff } from './learner/leader-dial.ts';
+import { DialBackoff, SnapshotBackoff } from './learner/leader-dial.ts';
 import { Learner } from './learner/learner.ts';
 import { ConfigExchange } from './membership/config-exchange.ts';
 import { Configurations } from './membership/configurations.ts';
@@ -47,6 +47,7 @@ export class ZabPeer extends PeerStatus {
   private readonly candidacy: Candidacy;
   private readonly undialable: UndialableLeaders;
   private readonly dialBackoff: DialBackoff;
+  private readonly snapshotBackoff: SnapshotBackoff;
   private readonly earlyLinks = new EarlyLinks();
   private readonly incarnations: PeerIncarnations;
   /** Null unless dynamic reconfiguration is enabled. */
@@ -74,6 +75,7 @@ export class ZabPeer extends PeerStatus {
     this.settled = new Settled(this.ctx, this, this.electorate, this.undialable);
     this.incarnations = new PeerIncarnations(config);
     this.dialBackoff = new DialBackoff(config.tickTimeMs);
+    this.snapshotBackoff = new SnapshotBackoff(this.ctx);
   }
 
   /** When `tick` is next due, on the clock of `nowMs`; Infinity if no timer is pending. */
@@ -392,7 +394,10 @@ export class ZabPeer extends PeerStatus {
     this.ctx.successorLink = null;
     if (successorLink !== null && successorLink.link !== -1)
       return this.learner.resumeOn(successorLink);
-    const backoffMs = this.dialBackoff.backoffMs(leader);
+    const backoffMs = Math.max(
+      this.dialBackoff.backoffMs(leader),
+      isNeededForQuorum ? 0 : this.snapshotBackoff.backoffMs(leader),
+    );
     this.learner.begin(backoffMs + this.settled.dialDelayMs(isNeededForQuorum));
   }
 
@@ -453,6 +458,7 @@ export class ZabPeer extends PeerStatus {
       // Count a failure only if this peer dialed. If it did not, the leader gave up waiting for a
       // quorum during the backoff, and a longer backoff would make that more likely to recur.
       this.dialBackoff.recordLeave(leader, !isServing && hasDialed);
+      this.snapshotBackoff.recordLeave(leader, isServing, this.learner.hasWrittenSnapshot);
     }
     this.ctx.leaveRole();
     this.leader = null;

@@ -154,10 +154,13 @@ export class Settled {
     const learner = this.role.following;
     if (learner === null) return null;
     // The sender of round 0 only asks who leads (leader-probe.ts).
-    if (this.ctx.isVoter(from) && electionEpoch > 0) learner.monitor.isInDoubt = true;
+    const isElecting = this.ctx.isVoter(from) && electionEpoch > 0;
+    if (isElecting) learner.monitor.isInDoubt = true;
     if (zxid === vote.zxid && electionEpoch === this.round) return null;
     if (learner.leader === from && !learner.isServing)
       return `the elected leader, server ${from}, is looking for a leader`;
+    // This peer would not notice the loss of its leader, and the election may need it.
+    if (learner.isPostponed && isElecting) return `server ${from} is looking for a leader`;
     const isUnreachable = undialable.isRetrying && undialable.isSuspended(vote.leader);
     if (isUnreachable && this.supporters?.has(from) === true)
       return `server ${from} has also left leader ${vote.leader}`;

@@ -40,6 +40,11 @@ export class LeaderDial {
     return this.attempt !== 0;
   }
 
+  /** Whether the first dial is further away than any wait but that of `SnapshotBackoff`. */
+  get isPostponed(): boolean {
+    return !this.hasDialed && this.retryAtMs - this.ctx.nowMs > 2 * this.ctx.config.tickTimeMs;
+  }
+
   get deadlineMs(): number {
     return Math.min(this.retryAtMs, this.giveUpAtMs, this.responseDeadlineMs);
   }
@@ -84,6 +89,7 @@ export class LeaderDial {
 
   tick(): string | null {
     const { nowMs } = this.ctx;
+    if (nowMs >= this.giveUpAtMs && !this.hasDialed) return 'the wait before rejoining goes on';
     if (nowMs >= this.giveUpAtMs) return 'the leader could not be reached in time';
     if (nowMs >= this.responseDeadlineMs) {
       this.ctx.heartbeats.recordTimeout(this.leader);
@@ -122,5 +128,37 @@ export class DialBackoff {
   backoffMs(leader: number): number {
     if (leader !== this.leader || this.failures === 0) return 0;
     return Math.min(BACKOFF_MIN_MS * 2 ** (this.failures - 1), this.maxMs);
+  }
+}
+
+const SNAPSHOT_BACKOFF_MAX_MS = 300_000;
+
+/**
+ * A learner that keeps failing to join after it has begun to store the leader's snapshot, as with a
+ * card that is too slow for a ZooKeeper leader's initLimit, would write to that card without pause.
+ */
+export class SnapshotBackoff {
+  private readonly ctx: ZabContext;
+  private leader = -1;
+  private failures = 0;
+  private untilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(ctx: ZabContext) {
+    this.ctx = ctx;
+  }
+
+  recordLeave(leader: number, hasServed: boolean, hasWrittenSnapshot: boolean): void {
+    if (hasServed || leader !== this.leader) this.failures = 0;
+    this.leader = leader;
+    if (hasServed || !hasWrittenSnapshot) return;
+    this.failures += 1;
+    const { nowMs, config } = this.ctx;
+    const waitMs = config.tickTimeMs * (2 ** (this.failures - 1) - 1);
+    this.untilMs = nowMs + Math.min(waitMs, SNAPSHOT_BACKOFF_MAX_MS);
+  }
+
+  backoffMs(leader: number): number {
+    if (leader !== this.leader || this.failures === 0) return 0;
+    return Math.max(0, this.untilMs - this.ctx.nowMs);
   }
 }

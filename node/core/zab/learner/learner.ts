@@ -110,6 +110,12 @@ export class Learner {
   get hasDialed(): boolean {
     return this.phase !== 'connecting' || this.dial.hasDialed;
   }
+  get isPostponed(): boolean {
+    return this.phase === 'connecting' && this.dial.isPostponed;
+  }
+  get hasWrittenSnapshot(): boolean {
+    return this.installToken !== -1;
+  }
   get establishedEpoch(): number {
     return this.epoch;
   }
