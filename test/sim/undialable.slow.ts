@@ -1,6 +1,7 @@
 /** A server whose quorum port cannot be dialed, in virtual time with default timeouts. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { parseServerStats } from '../../node/core/boards/server-stats.ts';
 import { Boards } from './boards.ts';
 import { QUORUM_PORT } from './link-faults.ts';
 import type { PortBlock } from './world/sim-network.ts';
@@ -103,4 +104,20 @@ it('a restarted server joins although it cannot hear one follower of its leader'
   await boards.runFor(1000);
   ensemble.board(1).start();
   await assertAllServe(boards);
+});
+
+it('a leader that keeps a member out retries a failed transfer ever less often', async (t) => {
+  const boards = new Boards(3);
+  const { ensemble } = boards;
+  for (const board of ensemble.boards) {
+    board.stats = parseServerStats({ version: '0.7.0' });
+    board.start();
+  }
+  await assertAllServe(boards, 3000);
+  const leader = ensemble.board(3).peer ?? assert.fail();
+  const { mock } = t.mock.method(leader, 'transferLeadership', () => undefined);
+  block(boards, 3, 'refused');
+  ensemble.board(1).kill();
+  await boards.runFor(120_000);
+  assert.equal(mock.callCount(), 4);
 });

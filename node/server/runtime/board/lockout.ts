@@ -7,6 +7,8 @@ import type { VoterRisks } from './voter-risks.ts';
 
 /** Long enough for a failed dial to be retried, so that an outdated result causes no transfer. */
 const LOCKOUT_MS = 7000;
+/** A failed transfer is an election, which this server may win again. The wait doubles to this. */
+const RETRY_MS_MAX = 300_000;
 
 export class Lockout {
   private readonly options: BoardReportsOptions;
@@ -14,6 +16,7 @@ export class Lockout {
   private readonly risks: VoterRisks;
   /** As leader: since when it may be keeping a member out. */
   private lockoutSinceMs: number | null = null;
+  private lastTransfer = { atMs: Number.NEGATIVE_INFINITY, waitMs: 0 };
 
   constructor(options: BoardReportsOptions, known: KnownBoards, risks: VoterRisks) {
     this.options = options;
@@ -72,6 +75,11 @@ export class Lockout {
     this.lockoutSinceMs ??= this.known.nowMs;
     if (this.known.nowMs - this.lockoutSinceMs < LOCKOUT_MS || !this.risks.hasHealthyCandidate())
       return;
+    const { nowMs } = this.known;
+    const { atMs, waitMs } = this.lastTransfer;
+    if (nowMs - atMs < waitMs) return;
+    const nextMs = nowMs - atMs < 2 * RETRY_MS_MAX ? 2 * waitMs : LOCKOUT_MS;
+    this.lastTransfer = { atMs: nowMs, waitMs: Math.min(nextMs, RETRY_MS_MAX) };
     this.lockoutSinceMs = null;
     transferLeadership?.(risk);
   }
