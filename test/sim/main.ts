@@ -31,8 +31,8 @@ import {
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
 import { generatePreferencePlan } from './preference-plans.ts';
-import { generateRepeatPlan } from './repeat-plans.ts';
 import { generateReconfigPlan } from './reconfig-plans.ts';
+import { generateRepeatPlan } from './repeat-plans.ts';
 import { run } from './run.ts';
 import { generateSelfCarePlan } from './self-care/scenarios.ts';
 import { generateStandbyPlan } from './self-care/standby-plans.ts';

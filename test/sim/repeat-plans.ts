@@ -1,7 +1,13 @@
 /** Plans in which the same fault strikes the same board again and again. */
 import { SERVED_MS } from '../../node/core/boards/leader-preference.ts';
 import { Prng } from '../../node/core/prng.ts';
-import { type Fault, generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
+import {
+  type Fault,
+  generateLeaderPlan,
+  generatePlan,
+  type Plan,
+  type TimedFault,
+} from './plan.ts';
 
 const OUTAGES = ['kill', 'powerCut', 'hang', 'isolate', 'secede'] as const;
 const LIGHT_LOAD = { tickTimeMs: 2000, clients: 2, thinkMaxMs: 800, window: 1, publishes: false };

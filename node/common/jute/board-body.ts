@@ -90,7 +90,13 @@ function readHalt(fields: ReadonlyMap<string, unknown>): BoardHalt {
 export function encodeBoardsBody(message: BoardsMessage): Uint8Array {
   const { news, mayFail, mayGo, voters, dialRound } = message;
   const boards = news.map((board) => ({ ...board, reason: truncate(board.reason) }));
-  return encodeCbor({ news: boards, mayFail, mayGo, ...(voters && { voters }), ...(dialRound !== undefined && { dialRound }) });
+  return encodeCbor({
+    news: boards,
+    mayFail,
+    mayGo,
+    ...(voters && { voters }),
+    ...(dialRound !== undefined && { dialRound }),
+  });
 }
 
 export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'> {

@@ -9,7 +9,11 @@
  *   `RECOVERY_MS` later if the voters there must wait or a transfer has failed. It then stays.
  *   Longer waits take too long to simulate.
  */
-import { RECOVERY_MS, SERVED_MS, servedMsAfter } from '../../../node/core/boards/leader-preference.ts';
+import {
+  RECOVERY_MS,
+  SERVED_MS,
+  servedMsAfter,
+} from '../../../node/core/boards/leader-preference.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
@@ -70,7 +74,8 @@ export class Preference implements Checker {
     const { sid, clock, peer } = board;
     if (input.type === 'transferLeadership' && this.ledSinceMs.has(sid)) this.leavingSids.add(sid);
     const witness = this.witnesses.get(sid) ?? new Witness();
-    if (input.type === 'message' && input.message.type === 'succeed') witness.hasSeenTransfer = true;
+    if (input.type === 'message' && input.message.type === 'succeed')
+      witness.hasSeenTransfer = true;
     if (input.type === 'boardDegraded') this.excusedSids.add(sid);
     if (input.type === 'transferLeadership' && input.cause === 'preference')
       this.checkTransfer(board, outputs);

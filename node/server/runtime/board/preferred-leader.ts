@@ -55,7 +55,10 @@ export class PreferredLeader {
     const { sid, preferredDomain, isObserver } = this.options.config;
     if (preferredDomain === undefined || isObserver) return {};
     const isVolunteer = this.isInside && this.rules?.isFit(this.known.nowMs, sid) === true;
-    return { dialRound: this.completedRound, ...(isVolunteer && { volunteersFor: preferredDomain }) };
+    return {
+      dialRound: this.completedRound,
+      ...(isVolunteer && { volunteersFor: preferredDomain }),
+    };
   }
 
   /** As leader: the addition to its view. */
@@ -125,7 +128,11 @@ export class PreferredLeader {
     const { nowMs } = this.known;
     if (zab.leading === null || this.isInside) return false;
     const isBusy = this.turn.isTaken(nowMs, znode) || this.areMembersChanging;
-    return rules.isTransferDue(nowMs, { verifier: zab.verifier, followers: this.followers(), isBusy });
+    return rules.isTransferDue(nowMs, {
+      verifier: zab.verifier,
+      followers: this.followers(),
+      isBusy,
+    });
   }
 
   private get isInside(): boolean {
