@@ -43,8 +43,7 @@ type ProbeCallback = (error: Error | null) => void;
 interface Check extends CheckedServer {
   dueAtMs: number;
   hasResult?: true;
-  /** `retest` waits for a test that began after it. */
-  retest?: 'wanted' | 'running' | undefined;
+  awaitsRetest?: boolean;
   /** Consecutive failures, and the last of them. */
   failures: number;
   error: Error | null;
@@ -107,7 +106,7 @@ export class DialCheck {
   retest(done: () => void): void {
     this.onRetested = done;
     for (const check of this.checks.values()) {
-      check.retest = 'wanted';
+      check.awaitsRetest = true;
       if (check.dueAtMs !== Number.POSITIVE_INFINITY) void this.run(check);
     }
     this.endRetest();
@@ -135,7 +134,7 @@ export class DialCheck {
     const { tickTimeMs, timers, log } = this.options;
     const { sid, isVoter } = check;
     check.dueAtMs = Number.POSITIVE_INFINITY;
-    check.retest &&= 'running';
+    const { onRetested } = this;
     const error = await new Promise<Error | null>((resolve) => this.probe(sid, null, resolve));
     if (this.isClosed || this.checks.get(sid) !== check) return;
     if (isVoter && error === null && check.failures >= FAILURES_TO_REPORT)
@@ -149,14 +148,15 @@ export class DialCheck {
     const intervalMs = INTERVAL_TICKS_PER_SERVER * tickTimeMs * this.checks.size;
     const retryMs = check.failures < FAILURES_TO_REPORT ? 0 : RETRY_MS;
     check.dueAtMs = timers.nowMs() + (error === null ? Math.max(intervalMs, RETRY_MS) : retryMs);
-    if (check.retest === 'wanted') return this.run(check);
-    if (error === null || check.failures >= FAILURES_TO_REPORT) check.retest = undefined;
+    // A test that began before `retest` does not count for it.
+    if (check.awaitsRetest && onRetested !== this.onRetested) return this.run(check);
+    if (error === null || check.failures >= FAILURES_TO_REPORT) check.awaitsRetest = false;
     this.endRetest();
   }
 
   private endRetest(): void {
     const done = this.onRetested;
-    if (done === null || [...this.checks.values()].some(({ retest }) => retest)) return;
+    if (done === null || [...this.checks.values()].some((it) => it.awaitsRetest)) return;
     this.onRetested = null;
     done();
   }
