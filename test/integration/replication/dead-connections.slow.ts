@@ -91,7 +91,7 @@ test('an observer stays through a pause, and rejoins if its connections die', as
 
   for (const link of router.links) link.silence();
   await until('the verdict', 20_000, async () => departures()[0]);
-  assert.match(departures().join(), /answers new connections, but this one was silent/);
+  assert.match(departures().join(), /answers a new connection, but not this one/);
   await site.awaitServing();
   await syncPath(client);
 });

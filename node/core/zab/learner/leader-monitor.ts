@@ -163,7 +163,7 @@ export class LeaderMonitor {
   check(isServing: boolean): string | null {
     const { nowMs, pausedMs, syncLimitMs } = this.ctx;
     if (this.awaitsRelaxedPing && this.deadLink.tick(this.relaxedMs))
-      return `answers new connections, but this one was silent for ${Math.round(this.silenceMs)} ms`;
+      return `answers a new connection, but not this one for ${Math.round(this.silenceMs)} ms`;
     const limitMs = this.limitMs(isServing);
     if (nowMs - this.sinceMs <= limitMs) return null;
     const silenceMs = nowMs - this.lastReceivedMs;

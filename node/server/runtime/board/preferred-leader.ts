@@ -34,7 +34,7 @@ export class PreferredLeader {
   private lastElection: ElectionRecord | undefined;
   /** As leader: the round of dial tests that a due transfer waits for, named by its start time. */
   private dialRound: number | null = null;
-  /** As follower: the last rounds that a leader has asked for and that this server has completed. */
+  /** As follower: the last round that a leader asked for, and the last one completed. */
   private askedRound = 0;
   private completedRound = 0;
 
