@@ -118,6 +118,8 @@ export class Preference implements Checker {
     if (!isSettled())
       throw new Violation(RULE, `after ${waitedMs} ms, board ${ensemble.leader?.sid} leads`);
     const { leader } = ensemble;
+    // Damage that a server has found outlasts the faults, and causes a transfer a little later.
+    if (leader?.peer?.dataStatus.state === 'damaged') return;
     await run(ensemble.time.nowMs + 1.5 * SERVED_MS, () => ensemble.leader !== leader);
     if (ensemble.leader !== leader)
       throw new Violation(RULE, `board ${leader?.sid} stops leading without a fault`);
