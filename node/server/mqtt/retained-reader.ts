@@ -4,9 +4,9 @@
  */
 import type { Cancel } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
+import { SILENT_LOG } from '../../core/log-sink.ts';
 import type { BrokerLink, LinkEvents } from './broker-link.ts';
 import { DeletedPaths } from './deleted-paths.ts';
-import { SILENT_LOG } from '../../core/log-sink.ts';
 import { OrphanSweep, type OrphanSweepOptions, type SweepScope } from './orphan-sweep.ts';
 import { RetainedListing } from './retained-listing.ts';
 import { eventTopic } from './topics.ts';

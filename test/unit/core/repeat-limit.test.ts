@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { countRefusal, type Log } from '../../../node/core/log-sink.ts';
-import { EventLog } from '../../../node/server/admin/events/event-log.ts';
 import { limitWarnings } from '../../../node/core/repeat-limit.ts';
+import { EventLog } from '../../../node/server/admin/events/event-log.ts';
 
 const DAY_SECONDS = 86_400;
 

@@ -2,10 +2,10 @@
 import process from 'node:process';
 import { systemClock } from '../../../common/system/system-clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
+import { limitWarnings } from '../../../core/repeat-limit.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { handleNonFatalSignals } from '../../../server/main/signals.ts';
 import { createLogger } from '../../../server/runtime/logger.ts';
-import { limitWarnings } from '../../../core/repeat-limit.ts';
 
 /** Returns the logger, or null after reporting invalid log settings. */
 export function setUpDaemon(): Log | null {
