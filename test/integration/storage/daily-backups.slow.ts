@@ -58,7 +58,8 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
           echo failed >${dir}/state; ${command} && echo inactive >${dir}/state; exit ;;
         show*ActiveState*picket-backup.service) exec cat ${dir}/state ;;
         'is-enabled picket-backup.timer') cat ${dir}/timer; grep -qx enabled ${dir}/timer; exit ;;
-        'is-active picket-backup.timer') [ -e ${dir}/stopped ] && echo inactive || echo active; exit ;;
+        'is-active picket-backup.timer')
+          [ -e ${dir}/stopped ] && echo inactive || echo active; exit ;;
         'start picket-backup.timer') exec rm ${dir}/stopped ;;
         'enable --now picket-backup.timer') echo enabled >${dir}/timer ;;
         disable*picket-backup.timer*) echo disabled >${dir}/timer ;;

@@ -72,7 +72,7 @@ function* wearProblems({ wearPercent }: OwnFacts): Findings {
 
 function* backupProblems(own: BrdsResponse, { nowMs, uptimeMs }: OwnFacts): Findings {
   const { lastBackupSeconds: latest, lastExternalBackupSeconds: external } = own;
-  const remedy = `run ${picket('doctor')} on this board, or see docs/operate/backup.md, "Monitoring"`;
+  const remedy = `run ${picket('doctor')} here, or see docs/operate/backup.md, "Monitoring"`;
   if (latest === 0 && uptimeMs > FIRST_BACKUP_MS_MAX)
     yield finding('warning', 'backup', "this board's backup timer has taken no backup", remedy);
   const backups = { backup: latest, 'backup off its card': external };

@@ -194,5 +194,6 @@ test('a broker that restarts every minute costs few log lines', () => {
     broker.restart(broker.retained);
     broker.clock.time.runFor(MINUTE_MS - 20_000);
   }
-  assert.equal(log.count(/resuming from the cursor/), 22);
+  // A burst of 20, and then one in ten minutes.
+  assert.equal(log.count(/^info.*resuming from the cursor/), 20 + 17);
 });
