@@ -1,5 +1,6 @@
 /** Three servers that start near the limits in docs/reference/limits.md, and work across them. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
@@ -51,6 +52,7 @@ describe('an ensemble near its limits', () => {
   let ensemble: PicketEnsemble;
   let client: Client;
   let requester: Requester;
+  const packetIds = new Set<number>();
 
   const picket = (command: string, ...args: string[]) =>
     runPicket([command, '--server', ensemble.connectString, ...args]);
@@ -61,7 +63,13 @@ describe('an ensemble near its limits', () => {
   };
 
   before(async () => {
-    const { url } = await startAedes();
+    const { url, aedes } = await startAedes();
+    aedes.authorizePublish = (sender, packet, done) => {
+      if (sender?.id.startsWith('picket-') && packet.messageId) packetIds.add(packet.messageId);
+      done(null);
+    };
+    const keyFile = path.join(tempDir(), 'key');
+    fs.writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
     const certificates = await createCertificates();
     const expiring = await certificates.boardCa.board('board', { validity: validDays(-1, 2) });
     const securePorts = await claimPorts(3);
@@ -72,6 +80,7 @@ describe('an ensemble near its limits', () => {
       config: [
         ...[...STABLE_LEADER, ...ADMIN_CONFIG, ...certificates.storeLines(expiring)],
         ...['picket.page=write', `picket.mqtt.url=${url}`, 'picket.mqtt.writable=/'],
+        ...[`picket.cluster.keyFile=${keyFile}`, 'picket.cluster.tls=require'],
         ...['secureClientPortAddress=127.0.0.1', 'znode.container.checkIntervalMs=500'],
       ],
       configOf: (sid) => [`secureClientPort=${securePorts[sid - 1]}`],
@@ -93,6 +102,22 @@ describe('an ensemble near its limits', () => {
     assert.doesNotMatch(await fourLetter(ensemble.server(1).clientPort, 'brds'), /old-lock/);
     assert.match(ensemble.log(1, 1000), /parent \/old-lock has 3 sequence numbers left/);
     assert.match(ensemble.log(1, 1000), /"code":"limit".*needs attention: /);
+  });
+
+  it('serves across the ends of session ids and MQTT packet ids', async () => {
+    const others = [];
+    for (let i = 0; i < 2; i += 1) others.push(await connect(hostPort(ensemble.server(1))));
+    const counters = [client, ...others].map((it) => BigInt(it.sessionId ?? '') % 2n ** 36n);
+    for (const other of others) {
+      await other.lock('/new-lock', () => other.set('/versions', ''));
+      await other.close();
+    }
+    assert.ok(counters.includes(2n ** 36n - 1n) && counters.includes(0n), String(counters));
+    await until(
+      'the wrap',
+      WAIT_MS,
+      () => Math.max(...packetIds) > 65_500 && Math.min(...packetIds) < 100,
+    );
   });
 
   it('takes a negative version at every entrance', async () => {
