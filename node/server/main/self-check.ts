@@ -14,8 +14,10 @@ import { type DiskSpace, findOwnProblems } from '../ensemble/health/own-problems
 import type { FindingSummary } from '../mqtt/envelope.ts';
 
 const CHECK_INTERVAL_MS = 60_000;
+/** While a problem is unconfirmed, so that two short ones do not look like a long one. */
+const WATCH_INTERVAL_MS = 2000;
 const DAY_MS = 86_400_000;
-/** Any other problem may be part of a start or an election, so two checks in a row must find it. */
+/** Any other problem may be part of a restart or an election, so it must last for a minute. */
 const LASTING: readonly FindingCode[] = ['certificate', 'limit', 'backup', 'tree-full'];
 
 export interface SelfCheckOptions {
@@ -27,7 +29,7 @@ export interface SelfCheckOptions {
 
 export function startSelfCheck({ find, publish, timers, log }: SelfCheckOptions): Cancel {
   const loggedAtMs = new Map<string, number>();
-  let previous: readonly Finding[] = [];
+  let sinceMs = new Map<string, number>();
   let cancel: Cancel | undefined;
   let isStopped = false;
   const check = async (): Promise<void> => {
@@ -36,18 +38,20 @@ export function startSelfCheck({ find, publish, timers, log }: SelfCheckOptions)
       finding('warning', 'not-examined', `the self-check failed: ${errorMessage(error)}`),
     ]);
     if (isStopped) return;
-    const confirmed = found.filter(
-      ({ code }) => LASTING.includes(code) || previous.some((it) => it.code === code),
-    );
-    previous = found;
     const nowMs = timers.nowMs();
+    const startOf = (it: Finding): number => sinceMs.get(kindOf(it)) ?? nowMs;
+    const confirmed = found.filter(
+      (it) => LASTING.includes(it.code) || nowMs - startOf(it) >= CHECK_INTERVAL_MS,
+    );
+    sinceMs = new Map(found.map((it) => [kindOf(it), startOf(it)]));
     const due = confirmed.filter((it) => nowMs - (loggedAtMs.get(kindOf(it)) ?? -DAY_MS) >= DAY_MS);
     for (const it of due) {
       loggedAtMs.set(kindOf(it), nowMs);
       logFinding(log, it);
     }
     publish(summarize(confirmed));
-    cancel = timers.after(CHECK_INTERVAL_MS, () => void check(), 'coarse');
+    const intervalMs = confirmed.length < found.length ? WATCH_INTERVAL_MS : CHECK_INTERVAL_MS;
+    cancel = timers.after(intervalMs, () => void check(), 'coarse');
   };
   void check();
   return () => {
@@ -73,12 +77,14 @@ export async function examineServer(
 /** Empty if the file system reports no size, or has failed, which its next write reports. */
 async function measure(directory: string, neededBytes: number): Promise<DiskSpace[]> {
   const stats = await fs.statfs(directory).catch(() => undefined);
-  return stats?.blocks ? [{ directory, freeBytes: stats.bavail * stats.bsize, neededBytes }] : [];
+  if (!stats?.blocks) return [];
+  const { bavail, bsize, files, ffree } = stats;
+  return [{ directory, freeBytes: bavail * bsize, neededBytes, files, ffree }];
 }
 
-/** Without the text, whose figures change. */
-function kindOf({ code, severity }: Finding): string {
-  return `${severity} ${code}`;
+/** Of the text, whose figures change, only the server counts. */
+function kindOf({ code, severity, text }: Finding): string {
+  return `${severity} ${code} ${/server \d+/.exec(text)?.[0]}`;
 }
 
 function logFinding(log: Log, { severity, code, text, remedy, isPrivate }: Finding): void {

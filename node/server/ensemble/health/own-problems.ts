@@ -13,6 +13,7 @@ const FIRST_BACKUP_MS_MAX = 26 * 3_600_000;
 const WEAR_PERCENT_MAX = 90;
 /** The free space that even a small tree needs: see docs/reference/storage.md. */
 const FREE_BYTES_MIN = 100e6;
+const FREE_INODES_MIN = 100;
 
 /** What a server knows about itself beyond its response to `brds`. */
 export interface OwnFacts {
@@ -27,6 +28,9 @@ export interface DiskSpace {
   readonly freeBytes: number;
   /** For the next snapshot and the next journal segment. */
   readonly neededBytes: number;
+  /** All inodes and the free ones, as in statfs. Some file systems report 0 for both. */
+  readonly files: number;
+  readonly ffree: number;
 }
 
 /** Only errors and warnings. A pure function. */
@@ -56,10 +60,14 @@ export function findOwnProblems(own: BrdsResponse, facts: OwnFacts): Finding[] {
 }
 
 export function lowSpaceProblem(disk: DiskSpace): Finding | undefined {
-  const { directory, freeBytes, neededBytes } = disk;
-  if (freeBytes >= Math.max(FREE_BYTES_MIN, 2 * neededBytes)) return undefined;
-  const text = `the disk of ${directory} is nearly full: ${formatBytes(freeBytes)} free`;
-  const remedy = 'free up space, because the server stops when the disk is full';
+  const { directory, freeBytes, neededBytes, files, ffree } = disk;
+  const lacksBytes = freeBytes < Math.max(FREE_BYTES_MIN, 2 * neededBytes);
+  if (!lacksBytes && (files === 0 || ffree >= FREE_INODES_MIN)) return undefined;
+  const [free, action] = lacksBytes
+    ? [formatBytes(freeBytes), 'free up space']
+    : [`${ffree} inodes`, 'delete many small files (see df -i)'];
+  const text = `the disk of ${directory} is nearly full: ${free} free`;
+  const remedy = `${action}, because the server stops when the disk is full`;
   return finding('warning', 'disk-full', text, remedy);
 }
 

@@ -55,6 +55,8 @@ export function* diskFindings({ config, user }: LocalServer): Findings {
       directory: configuredDirectory,
       freeBytes,
       neededBytes: snapshotBytes + segmentBytes,
+      files,
+      ffree,
     });
     if (reported.has(device)) continue;
     if (accessErrorCode(directory, fs.constants.W_OK) === 'EROFS') {

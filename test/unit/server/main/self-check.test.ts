@@ -56,8 +56,13 @@ describe("a server's own problems", () => {
   });
 
   it('include a disk that is nearly full or worn', () => {
-    const disk = (freeBytes: number, neededBytes: number) =>
-      problemsOf({}, { disks: [{ directory: '/data', freeBytes, neededBytes }] }).join();
+    const disk = (freeBytes: number, neededBytes: number, files = 0, ffree = 0) =>
+      problemsOf(
+        {},
+        { disks: [{ directory: '/data', freeBytes, neededBytes, files, ffree }] },
+      ).join();
+    assert.equal(disk(101e6, 1e6, 5000, 100), '');
+    assert.match(disk(101e6, 1e6, 5000, 99), /^warning disk-full: .* 99 inodes free$/);
     assert.equal(disk(101e6, 1e6), '');
     assert.match(disk(99e6, 1e6), /^warning disk-full: the disk of \/data/);
     assert.match(disk(199e6, 100e6), /^warning disk-full/);
@@ -82,8 +87,8 @@ describe('the self-check', () => {
       log,
     });
     const pass = async (minutes: number) => {
-      for (let minute = 0; minute < minutes; minute++) {
-        timers.advance(60_000);
+      for (let seconds = 0; seconds < 60 * minutes; seconds += 2) {
+        timers.advance(2000);
         await nextIteration();
       }
     };
@@ -111,14 +116,28 @@ describe('the self-check', () => {
 
   it('ignores an election, but not a lasting lack of a leader', async () => {
     const { log, state, pass } = await start(NO_LEADER);
-    for (const found of [[], [NO_LEADER]]) {
+    // It is absent for a moment in each minute.
+    for (const found of [[], [NO_LEADER], [NO_LEADER], [], [NO_LEADER], [NO_LEADER]]) {
       state.found = found;
-      await pass(1);
+      await pass(1 / 3);
     }
     assert.deepEqual([log.lines, state.published], [[], []]);
-    await pass(1);
+    await pass(2);
     assert.deepEqual(state.published, [{ code: 'not-serving', severity: 'error' }]);
     assert.equal(log.lines.length, 1);
+  });
+
+  it('tells the absences of two servers apart', async () => {
+    const absent = (sid: number) => finding('error', 'peer-unreachable', `server ${sid} is off`);
+    const { log, state, pass } = await start(absent(1));
+    await pass(2 / 3);
+    state.found = [absent(2)];
+    await pass(2 / 3);
+    assert.deepEqual(log.lines, []);
+    await pass(1);
+    state.found = [absent(3)];
+    await pass(2);
+    assert.deepEqual([log.count(/server 2/), log.count(/server 3/)], [1, 1]);
   });
 
   it('publishes each public code once, errors first, and logs the private ones too', async () => {
