@@ -80,6 +80,8 @@ export class OrphanSweep {
   private truncatedTopic: string | undefined;
   private sawExternalClear = false;
   private isForLocks = false;
+  /** Whether the last listing of locks had any. If not, the broker's ACL may have hidden them. */
+  hasListedLocks = false;
 
   /** `onChange` runs when the sweep has work for the publisher or unblocks it. */
   constructor(options: OrphanSweepOptions, onChange: () => void) {
@@ -232,7 +234,9 @@ export class OrphanSweep {
 
   private *sweepLocks(): Plan {
     const { base, deleted, locks } = this.options;
-    if (!this.mayBeTruncated(yield* this.list(lockFilter(base)))) return;
+    const listed = yield* this.list(lockFilter(base));
+    this.hasListedLocks = listed.count > 0;
+    if (!this.mayBeTruncated(listed)) return;
     // Lock topics have no retained parents to descend through, so try the recently released locks.
     const paths = new Set(deleted.all().flatMap((path) => locks?.affectedBy(path) ?? []));
     for (const path of paths) this.orphans.push({ path, kind: 'lock' });

@@ -30,6 +30,7 @@ import { Window } from './window.ts';
 const ITEMS_BETWEEN_LISTINGS = 1024;
 /** This many refused lock topics are retried. If there were more, all locks are republished. */
 const REFUSED_LOCKS_MAX = 64;
+const LOCK_LISTING_RETRY_MS = 300_000;
 const NO_ECHO =
   'the broker acknowledges the cursor but does not deliver it; check that its ACL lets this ' +
   'user publish and subscribe under picket.mqtt.topic';
@@ -70,6 +71,7 @@ export class Publisher {
   private readonly refusedLocks = new Set<string>();
   private hasMoreRefusedLocks = false;
   private readonly lockRetry: RetryTimer;
+  private cancelLockListing: Cancel | undefined;
   private isStopped = false;
   /** False until the cursor is read or the wait for it times out. */
   private hasStartPosition = false;
@@ -310,6 +312,7 @@ export class Publisher {
     this.items.end();
     this.locks?.end();
     this.lockRetry.cancel();
+    this.cancelLockListing?.();
   }
 
   /** Ends any pause and resyncs from the last acknowledged change, so no event is skipped. */
@@ -459,6 +462,13 @@ export class Publisher {
     // A listing pauses publishing, so the changes that a failover has delayed go first.
     this.sentSinceListing = 0;
     this.sweep.startForLocks();
+    if (this.locks === undefined) return;
+    // Mosquitto's ACL hides topics silently, so only a listing that has some proves anything.
+    this.cancelLockListing?.();
+    this.cancelLockListing = this.options.clock.after(LOCK_LISTING_RETRY_MS, () => {
+      this.mustSweepLocks ||= !this.sweep.hasListedLocks;
+      this.schedule();
+    });
   }
 
   private send(item: PublishItem, onAcknowledged?: () => void): void {

@@ -67,7 +67,9 @@ export class RefusedPackets {
   get problem(): string {
     const { atMs, isForCharacter } = this.skipped;
     if (this.timers.nowMs() - atMs > REPORT_MS) return '';
-    return isForCharacter ? explainCharacters([...this.characterRules.keys()]) : TOPIC_REFUSED;
+    const characters = [...this.characterRules.keys()];
+    const cause = isForCharacter ? explainCharacters(characters) : TOPIC_REFUSED;
+    return `${cause} (reported until ten minutes after the last skipped message)`;
   }
 
   isRefused(packet: PacketInfo): boolean {

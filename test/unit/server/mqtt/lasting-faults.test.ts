@@ -123,6 +123,22 @@ test('a handover converges after an ACL has silently forbidden reads and writes'
   assert.deepEqual([it.holder, it.bridge.report().retained?.state], ['new', 'verified']);
 });
 
+test('a release that an ACL has hidden from a new process converges', () => {
+  const it = new Bench();
+  const { broker } = it;
+  broker.hasAcl = true;
+  broker.stores = (topic) => !isLock(topic);
+  broker.delivers = broker.stores;
+  it.write(remove(FIRST));
+  it.restart();
+  it.run(60 * MINUTE_MS);
+  assert.equal(it.holder, 'old');
+  broker.stores = () => true;
+  broker.delivers = broker.stores;
+  it.run(5 * MINUTE_MS);
+  assert.equal(it.holder, undefined);
+});
+
 test('more refused locks than are retried all converge, also with lock topics off', () => {
   const it = new Bench();
   const count = (): number => Object.keys(it.broker.retainedUnder('lock')).length;
