@@ -75,6 +75,16 @@ test('an unusable myid is not taken for server 1', async () => {
   assert.match(await assertImports([...args, path.join(home.dir, 'other')]), /for server 3;/);
 });
 
+test("neither is the missing myid of an ensemble's member", async () => {
+  fs.rmSync(path.join(fixture.dataDir, 'myid'), { force: true });
+  const file = path.join(home.dir, 'their.cfg');
+  const servers = [1, 2, 3].map((sid) => `server.${sid}=board${sid}:2888:3888`);
+  const lines = [`dataDir=${fixture.dataDir}`, `dataLogDir=${logDir}`, ...servers];
+  fs.writeFileSync(file, lines.join('\n'));
+  await assertRefused(['import', file, '--to', home.dataDir], /myid is missing, .* --sid N/);
+  assert.match(await assertImports([file, '--to', home.dataDir, '--sid', '2']), /for server 2;/);
+});
+
 test('zoo.cfg alone provides both directories and the sid', async () => {
   fs.writeFileSync(path.join(fixture.dataDir, 'myid'), '3\n');
   const file = path.join(home.dir, 'their.cfg');

@@ -133,7 +133,9 @@ function findTargetConfig(to: string | undefined, dataDir: string): string | und
 /** For a source whose `myid` is missing or is not a plain number. May return an error message. */
 function readOtherSid(location: string, { logDir }: ImportOptions): number | string {
   const { dataDir } = resolveApacheSource(location, logDir);
-  const sid = readMyId(path.join(dataDir, MY_ID_FILE_NAME), readTextIfExists) ?? 1;
+  const file = path.join(dataDir, MY_ID_FILE_NAME);
+  const missing = `${file} is missing, although ${location} lists several servers; restore it`;
+  const sid = readMyId(file, readTextIfExists) ?? (listsServers(location) ? missing : 1);
   if (typeof sid === 'number') return sid;
   // A standalone ZooKeeper server ignores the file.
   return isFile(location) && !listsServers(location) ? 1 : `${sid}, or pass --sid N`;
