@@ -223,7 +223,7 @@ describe('Home Assistant discovery', () => {
       const entities = Object.values<{ unique_id: string }>(components);
       return [topic, ...device.identifiers, ...entities.map((it) => it.unique_id)];
     });
-    assert.equal(new Set(ids).size, bases.length * (2 + 5 + 2 + 2));
+    assert.equal(new Set(ids).size, bases.length * (2 + 6 + 2 + 2));
     // Home Assistant keeps its users' names, areas and history under these ids.
     assert.ok(ids.includes('picket_picket_1_health'));
     assert.ok(ids.includes('picket_home-2f-zk_ensemble_leader'));

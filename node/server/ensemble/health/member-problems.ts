@@ -181,7 +181,9 @@ function* servingProblems(reports: Reports): Findings {
   const isMisled = lostQuorum.length > 0 && outsiders.length > 0;
   for (const { askedSid: sid, waitsFor, obstacle, data, refusals } of views) {
     if (waitsFor === undefined || boards.some((it) => it.sid === sid && it.catchUp)) continue;
-    if (isMisled && obstacle === undefined && data?.state !== 'waiting') continue;
+    // The finding about its board names the fault.
+    const isHalted = boards.some((it) => it.sid === sid && it.role === 'waiting');
+    if ((isMisled || isHalted) && obstacle === undefined && data?.state !== 'waiting') continue;
     const text = `server ${sid} is not serving: ${obstacle?.reason ?? waitsFor}`;
     const remedy = obstacle
       ? Remedy.from(obstacle).on(sid)

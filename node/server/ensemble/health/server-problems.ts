@@ -21,6 +21,8 @@ const TREE_WARNING_SHARE = 0.8;
 const TREE_ERROR_SHARE = 0.95;
 const MIB = 1024 * 1024;
 const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/operate/recovery.md';
+const BROKER_LIMITS_REMEDY =
+  'see also docs/use/mqtt.md, "Turning the bridge on", for the limits of brokers';
 
 export function* serverProblems(reports: Reports): Findings {
   for (const board of reports.boards) yield* boardProblems(board, reports);
@@ -118,17 +120,23 @@ function treeRemedy({ views, boards, site }: Reports, bytes: number): string | R
   );
 }
 
-function* bridgeProblems({ bridges, leaderSid }: Reports): Findings {
+function* bridgeProblems({ bridges, leaderSid, views }: Reports): Findings {
   const reasons = new Map<number, string>();
   for (const { sid, state, reason, retained } of bridges) {
-    if (reason !== '' && !(leaderSid === null && state === 'paused')) reasons.set(sid, reason);
+    // Another finding explains why a server has no leader.
+    const isAlone = leaderSid === null || views.some((it) => it.askedSid === sid && it.waitsFor);
+    if (reason !== '' && !(isAlone && state === 'paused')) reasons.set(sid, reason);
     if (!retained?.reason) continue;
     const severity = retained.state === 'diverged' ? 'warning' : 'note';
     const text = `the MQTT ${describeRetained(retained)}`;
-    yield finding(severity, 'mqtt-retained', text, "check the broker's limits and ACL");
+    yield finding(severity, 'mqtt-retained', text, BROKER_LIMITS_REMEDY);
   }
   for (const [reason, sids] of groupByValue(reasons)) {
-    const remedy = 'check that the broker runs; then check picket.mqtt.url, the login and the ACL';
+    // The reason of a bridge that publishes names what the broker refuses.
+    const isUp = bridges.some((it) => sids.includes(it.sid) && it.state === 'publishing');
+    const remedy = isUp
+      ? BROKER_LIMITS_REMEDY
+      : 'check that the broker runs; then check picket.mqtt.url, the login and the ACL';
     const text = `the MQTT bridge of ${formatServers(sids)} has a problem: ${reason}`;
     yield finding('error', 'mqtt', text, remedy);
   }

@@ -39,6 +39,19 @@ test('so does one that waits to rejoin, or is degraded', () => {
   assert.match(findingFor({ health: 'degraded', reason: HOT }).remedy, /^improve the/);
 });
 
+test('neither its lack of a leader nor its paused bridge gets a remedy of its own', () => {
+  const waiting = board(3, { role: 'waiting', health: 'failed', reason: HOT });
+  const boards = [board(1), board(2, { role: 'leading' }), waiting];
+  const mqtt = { state: 'paused', reason: 'this server has no leader', lag: 0 } as const;
+  const first = { version: '', ...boardsView(ensemble({ boards })) };
+  const third = { ...first, askedSid: 3, leaderSid: null, waitsFor: 'its board is hot', mqtt };
+  const { reports } = assess(first, new Map([[3, { kind: 'boards', boards: third }]]), 0);
+  assert.deepEqual(
+    findProblems(reports).flatMap(({ code, severity }) => (severity === 'note' ? [] : code)),
+    ['peer-board'],
+  );
+});
+
 test('a server that is offline for another reason keeps the general remedy', () => {
   const third = { role: 'offline', health: 'failed', reason: 'its board lost power' } as const;
   assert.match(findingFor(third).remedy, /picket doctor.*if its card is dead/);
