@@ -124,8 +124,8 @@ async function serveLocked(
 ): Promise<number> {
   const { config, log, shutdown, manager } = context;
   const history = openHistory(context, previousRun);
-  await refuseTakenPorts(config);
   const audit = config.hasAuditLog ? await openAuditLog() : null;
+  await refuseTakenPorts(config);
   exitOnUncaughtError(log, shutdown);
   // While the data loads, an unhandled signal terminates the process immediately. PID 1 in a
   // container would not receive such a signal at all, so in that case install the handlers first.
