@@ -11,6 +11,7 @@ const SERVICES = {
   'picket.service': 'the server; "systemctl status picket" shows its state',
   'picket-host.service': 'the host agent, which kills a hung server and controls board power',
   'picket-space.service': 'starts the server again after a full disk, once there is free space',
+  'picket-retry@.service': 'retries a unit whose user, directories or sandbox could not be set up',
   'picket-backup.timer': 'daily backups; name their directory in /etc/picket/backup.env',
 };
 
