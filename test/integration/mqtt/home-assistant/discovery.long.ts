@@ -400,7 +400,8 @@ describe('Home Assistant', () => {
     const payloads = [...(await readRetained(url, 'homeassistant/#')).values()];
     const components = payloads.flatMap((it) => Object.values(JSON.parse(it).components));
     home.callService('trial', 'check_keys', { components });
-    await home.awaitStates({ 'trial.checked': String(11 * 5 + 4 * 2) });
+    // The three ZooKeeper servers have no findings.
+    await home.awaitStates({ 'trial.checked': String(8 * 6 + 3 * 5 + 4 * 2) });
   });
 
   const others = [
