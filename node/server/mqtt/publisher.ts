@@ -7,7 +7,7 @@
  */
 
 import type { RetainedReport } from '../../core/bridge-report.ts';
-import type { Clock } from '../../core/clock.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { epochOf, formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { BrokerLink } from './broker-link.ts';
