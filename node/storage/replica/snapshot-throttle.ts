@@ -7,8 +7,8 @@ import type { Timers } from '../../core/clock.ts';
 
 /** 4 MiB per second, an estimate of what a cheap SD card sustains alongside the journal. */
 const BYTES_PER_MS = 4194;
-/** Rate limiting stops while the tree walk holds more znode copies than this, to save memory. */
-const BACKLOG_MAX = 2000;
+/** A slice of large values earns a pause of seconds, in which the snapshot may become urgent. */
+const PAUSE_BYTES_MAX = 64 * 1024;
 
 export class SnapshotHeldError extends Error {}
 
@@ -36,14 +36,20 @@ export class SnapshotThrottle {
   }
 
   /** Calls `done` when writing may continue, or with an error if snapshots are on hold. */
-  next(bytes: number, backlog: number, done: (error: SnapshotHeldError | null) => void): void {
-    const delayMs = backlog > BACKLOG_MAX ? 0 : bytes / BYTES_PER_MS;
+  next(
+    bytes: number,
+    isUrgent: () => boolean,
+    done: (error: SnapshotHeldError | null) => void,
+  ): void {
+    const pauseBytes = isUrgent() ? 0 : Math.min(bytes, PAUSE_BYTES_MAX);
     const finish = (): void => {
       this.wake = null;
       const [reason] = this.reasons;
-      done(reason === undefined ? null : new SnapshotHeldError(reason));
+      if (reason !== undefined) done(new SnapshotHeldError(reason));
+      else if (pauseBytes === 0 || pauseBytes === bytes) done(null);
+      else this.next(bytes - pauseBytes, isUrgent, done);
     };
-    const cancel = this.timers.after(delayMs, finish);
+    const cancel = this.timers.after(pauseBytes / BYTES_PER_MS, finish);
     this.wake = () => {
       cancel();
       finish();

@@ -74,6 +74,8 @@ export interface OpenedStore {
 const CLOSED_ERROR = new SnapshotHeldError('the server is stopping');
 const CANCELED_ERROR = new SnapshotHeldError('the copy was abandoned');
 const COPYING = "the leader's snapshot replaces this tree";
+/** Rate limiting stops while the tree walk holds more znode copies than this, to save memory. */
+const BACKLOG_MAX = 2000;
 
 export class Store {
   private readonly options: StoreOptions;
@@ -276,8 +278,9 @@ export class Store {
   writeThrottled(tree: DataTree, done: (zxid: Zxid | null) => void, isSole = false): void {
     const walk = tree.startWalk();
     // Writes may outpace the rate limit, and fill the disk before the snapshot can free it.
+    const isUrgent = (): boolean => walk.backlog > BACKLOG_MAX || this.isLowOnSpace;
     const throttle: SnapshotSource['throttle'] = (bytes, next) =>
-      this.throttle.next(this.isLowOnSpace ? 0 : bytes, walk.backlog, next);
+      this.throttle.next(bytes, isUrgent, next);
     this.writeWalk(walk, { throttle, isSole }, (error) => {
       if (this.isClosed) return;
       if (error === null) return done(walk.zxid);

@@ -108,8 +108,8 @@ describe('a full disk', { skip: mountSkipReason() }, () => {
   it('is not caused by journal that a snapshot would free', async () => {
     remount(home.dataDir, 'size=16m');
     home.configure(port, ['picket.journal.segmentBytes=1048576']);
-    await serve();
-    await overwrite(40);
+    const server = await serve();
+    await overwrite(40).catch(async () => assert.fail((await awaitExit(server)).output));
   });
 
   it('needs no operator if a snapshot covers enough of the journal', async () => {

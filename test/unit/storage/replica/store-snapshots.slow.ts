@@ -113,6 +113,20 @@ test('a snapshot is taken once enough has been logged, not at startup', () => {
   assert.ok(server.clock.time.nowMs > 0, 'the snapshot was rate-limited');
 });
 
+test('the rate limit ends as soon as space runs low, also after a slice of large values', () => {
+  const server = new TestServer();
+  const { time } = server.clock;
+  server.store.writeThrottled(leaderTree(1, 4), () => {});
+  while (time.nowMs < 100) {
+    server.disk.run();
+    assert.ok(time.runNext(Number.POSITIVE_INFINITY));
+  }
+  Object.assign(server.disk, { freeBytesSync: () => 8_000_000 });
+  server.run();
+  assert.deepEqual(server.snapshots, [fileOf(1)]);
+  assert.ok(time.nowMs < 200, `${time.nowMs} ms`);
+});
+
 test('a snapshot that an abandoned copy has aborted is taken again', () => {
   const server = new TestServer();
   server.log();
