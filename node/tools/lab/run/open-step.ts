@@ -5,6 +5,7 @@ import type { BoardEvent } from '../boards/boards.ts';
 import type { RunListener } from '../record.ts';
 import { formatCount, formatElapsed } from '../report/format.ts';
 import { spanOf } from '../report/waits.ts';
+import { RETURN_LAG_MS } from './board-states.ts';
 import { boardsText } from './fault-text.ts';
 import { REQUESTS_MAX } from './recorder.ts';
 import type { RunState } from './run-state.ts';
@@ -84,22 +85,24 @@ function createWriteNarrator({ clock, recorder, outages }: RunState): () => void
   let narrated = outages.periods.at(-1);
   return () => {
     const period = outages.periods.at(-1);
+    const nowMs = clock.nowMs();
     for (const request of recorder.requests.slice(seenCount)) {
       if (request.type !== 'write' || request.outcome !== 'ok') continue;
       const { endMs } = spanOf(request);
-      // A write without a majority shows that a board is back, before a poll does.
+      // A write shows that the majority is back before a poll does. Report the cause first.
+      if (isPaused && outages.isMajorityLost && nowMs - endMs < RETURN_LAG_MS) return;
       const isOutage = period?.toMs === Number.POSITIVE_INFINITY && period.hasMajority;
       if (isPaused || (isOutage && period !== narrated && request.atMs > period.confirmedMs)) {
         const without = isOutage ? ` without ${boardsText(period.sids)}` : '';
         const pause = isPaused ? `, after a pause of ${formatElapsed(endMs - lastWriteMs)}` : '';
         const text = `Writes go on${without}${pause}`;
-        recorder.add({ type: 'effect', effect: 'writes go on', text }, endMs);
+        const atMs = Math.max(endMs, outages.majorityBackMs);
+        recorder.add({ type: 'effect', effect: 'writes go on', text }, atMs);
         narrated = period;
       }
       [lastWriteMs, isPaused] = [endMs, false];
     }
     seenCount = recorder.requests.length;
-    const nowMs = clock.nowMs();
     if (isPaused || nowMs - lastWriteMs - clock.stalledMs(lastWriteMs, nowMs) < PAUSE_MS_MIN)
       return;
     const text = `Writes have stopped: none succeeded for ${formatElapsed(nowMs - lastWriteMs)}`;

@@ -44,12 +44,13 @@ export class Outages {
   /** The boards that a step is taking down. By hand, that takes a while. */
   switching: readonly number[] = [];
   readonly periods: OutagePeriod[] = [];
+  /** What the lab reported last. */
+  isMajorityLost = false;
+  majorityBackMs = 0;
   private readonly run: WatchedRun;
   private readonly open = new Map<number, { readonly id: number; readonly fromMs: number }>();
   /** Boards that respond again, but do not serve yet. */
   private readonly returning = new Set<number>();
-  private isMajorityLost = false;
-  private majorityBackMs = 0;
   private isWatching = false;
 
   constructor(run: WatchedRun) {

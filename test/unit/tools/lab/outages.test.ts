@@ -6,9 +6,11 @@ import { type TestContext, test } from 'node:test';
 import type { Board } from '../../../../node/tools/lab/boards/boards.ts';
 import { describeEvent, isKeyEvent } from '../../../../node/tools/lab/report/event-text.ts';
 import { BoardStates } from '../../../../node/tools/lab/run/board-states.ts';
+import { type Operator, runOpenStep } from '../../../../node/tools/lab/run/open-step.ts';
 import { Outages, type WatchedRun } from '../../../../node/tools/lab/run/outages.ts';
 import { Recorder } from '../../../../node/tools/lab/run/recorder.ts';
 import { RunClock } from '../../../../node/tools/lab/run/run-clock.ts';
+import type { RunState } from '../../../../node/tools/lab/run/run-state.ts';
 import { until } from '../../../helpers/system/processes.ts';
 
 const srvr = (mode: string, epoch: number): string => `Zxid: 0x${epoch}00000001\nMode: ${mode}\n`;
@@ -36,7 +38,14 @@ async function watchBoards(t: TestContext) {
   for (const board of all) states.poll(board).catch(() => undefined);
   await until('the boards', 30_000, () => all.every(({ sid }) => states.isServing(sid)));
   const run = { clock, recorder, states, boards: { kind: 'real', all }, faults: [] };
-  new Outages(run as unknown as WatchedRun).watch().catch(() => undefined);
+  const outages = new Outages(run as unknown as WatchedRun);
+  outages.watch().catch(() => undefined);
+  const narrateWrites = (): void => {
+    const operator = { listener: { onPrompt: () => undefined } } as unknown as Operator;
+    runOpenStep({ ...run, outages } as unknown as RunState, 60_000, operator).catch(
+      () => undefined,
+    );
+  };
   const takeLines = (): string[] => recorder.events.splice(0).filter(isKeyEvent).map(describeEvent);
   const awaitLine = (pattern: RegExp) =>
     until(`${pattern}`, 30_000, () =>
@@ -50,7 +59,7 @@ async function watchBoards(t: TestContext) {
     };
     return until(`polls of board ${sid}`, 30_000, isDone);
   };
-  return { recorder, responses, takeLines, awaitLine, awaitPolls };
+  return { recorder, responses, takeLines, awaitLine, awaitPolls, narrateWrites };
 }
 
 test('a frozen leader that returns gets one line, as a follower', async (t) => {
@@ -71,4 +80,20 @@ test('failed polls do not mean a lost majority while writes succeed', async (t) 
   await awaitPolls(3, 10, () => recorder.startRequest('writer', 'write')('ok'));
   assert.doesNotMatch(takeLines().join('\n'), /majority is lost/);
   await awaitLine(/majority is lost/);
+});
+
+test('the return of the majority is reported before the writes that it allows', async (t) => {
+  const { recorder, responses, awaitLine, awaitPolls, narrateWrites } = await watchBoards(t);
+  narrateWrites();
+  responses[1] = responses[3] = '';
+  await awaitLine(/majority is lost/);
+  await awaitLine(/Writes have stopped/);
+  recorder.startRequest('writer', 'write')('ok');
+  await awaitPolls(3, 2);
+  responses[3] = srvr('leader', 2);
+  await awaitLine(/Writes go on/);
+  await awaitLine(/majority is back/);
+  const byTime = recorder.events.toSorted((a, b) => a.atMs - b.atMs);
+  for (const events of [recorder.events, byTime])
+    assert.match(events.map(describeEvent).join('\n'), /majority is back.*Writes go on/s);
 });
