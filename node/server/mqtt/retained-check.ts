@@ -13,6 +13,13 @@ import type { RetainedReport } from '../../core/bridge-report.ts';
 import type { Cancel } from '../../core/clock.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { CheckSchedule, type Unchecked } from './check-schedule.ts';
+import {
+  DeliveryLimits,
+  NO_WILDCARDS,
+  RESYNC,
+  type TopicKind,
+  type ZnodeTopic,
+} from './delivery-limits.ts';
 import { encodeCursor, encodeState } from './envelope.ts';
 import type { SweepScope } from './orphan-sweep.ts';
 import { matchesTree } from './overwrite-watch.ts';
@@ -24,13 +31,7 @@ import {
   type Task,
 } from './retained-reader.ts';
 import type { CursorMemory } from './start-position.ts';
-import {
-  cursorTopic,
-  describeCharacters,
-  pathToTopic,
-  type RetainedKind,
-  stateFilter,
-} from './topics.ts';
+import { cursorTopic, pathToTopic, type RetainedKind, stateFilter } from './topics.ts';
 
 /** With their acknowledgements, well below the 1,000 packets that Mosquitto queues for a client. */
 const BATCH_TOPICS_MAX = 256;
@@ -41,29 +42,17 @@ const BATCH_SKIPS_MAX = 1024;
 const SUSPECTS_MAX = 1000;
 /** For each attempt, the pause after a republished message. */
 const PAUSES_MS = [2, 10, 50, 250];
-/** After this many topics have proved unreadable, every missing topic is assumed to be. */
-const UNREADABLE_MAX = 8;
 /** A probe costs two round trips, so a leaf needs none once this many siblings are readable. */
 const PROBES_MAX = 8;
 const CONNECTIONS_MAX = 3;
 /** The wait before a failed check or repair is tried again, and the topics that are then tried. */
 const RETRY_TICKS = 300;
 const RETRIES_MAX = 8;
-/** NATS refuses topics with a space or a dot, and RabbitMQ changes dots and asterisks. */
-const UNPORTABLE = /[ .*]/g;
 const NOTHING = new Uint8Array(0);
 
-const RESYNC = 'then run picket mqtt resync';
 const NOT_KEPT =
   'the broker acknowledges retained messages but does not keep them; check its ACL, and its ' +
   `limits on their rate, size and number (EMQX: retainer.max_publish_rate), ${RESYNC}`;
-const NOT_READABLE =
-  'the broker does not deliver some state, value or lock topics to the bridge; let its user ' +
-  `read everything under picket.mqtt.topic, ${RESYNC}`;
-/** Short, because `picket status` shows 300 characters, and `explainUnportable` may follow. */
-const NO_WILDCARDS =
-  'the broker, like RabbitMQ, sends no retained messages for wildcards, so ended locks and ' +
-  'znodes can stay retained; clear them by hand';
 
 export interface RetainedCheckOptions
   extends Omit<RetainedReaderOptions, 'source'>,
@@ -79,12 +68,7 @@ export interface CheckedPublisher {
   readonly republishCursor: () => void;
 }
 
-type Kind = RetainedKind | 'lock';
-
-interface Target {
-  readonly path: string;
-  readonly kind: Kind;
-  readonly topic: string;
+interface Target extends ZnodeTopic {
   found: 'nothing' | 'right' | 'wrong';
 }
 
@@ -92,6 +76,7 @@ export class RetainedCheck {
   private readonly options: RetainedCheckOptions;
   private readonly publisher: CheckedPublisher;
   private readonly schedule: CheckSchedule;
+  private readonly delivery: DeliveryLimits;
   private scope: SweepScope | undefined;
   private reader: RetainedReader | undefined;
   private cancelWait: Cancel | undefined;
@@ -103,16 +88,6 @@ export class RetainedCheck {
   /** Topics that stayed wrong after the last attempt, with their paths. */
   private readonly failed = new Map<string, string | undefined>();
   private hasMoreFailed = false;
-  /** Topics that the broker does not deliver. The same is assumed of missing topics below them. */
-  private unreadable: string[] = [];
-  /** Of each kind, one topic that could not be read. */
-  private readonly unverified = new Map<Kind, string>();
-  /** The characters that explain why other topics are not delivered. */
-  private readonly unportable = new Set<string>();
-  /** Those that the broker has delivered in a topic. */
-  private readonly portable = new Set<string>();
-  private lacksWildcards = false;
-  private readonly deliveredKinds = new Set<Kind>();
   /** A state topic that the broker has delivered during this check. */
   private deliveredTopic: string | undefined;
   /** The locks that have changed since the last check. They may have been released. */
@@ -123,6 +98,7 @@ export class RetainedCheck {
   constructor(options: RetainedCheckOptions, publisher: CheckedPublisher) {
     this.options = options;
     this.publisher = publisher;
+    this.delivery = new DeliveryLimits(options.base);
     const { clock, limits } = options;
     this.schedule = new CheckSchedule(clock, limits.checkTickMs, (it) => this.tryStart(it));
   }
@@ -133,7 +109,7 @@ export class RetainedCheck {
       return { state: 'diverged', reason: NOT_KEPT, ...counts };
     }
     if (this.repairing > 0) return { state: 'repairing', reason: '', ...counts };
-    const reason = this.connectionProblem || this.limitations.join('; also, ');
+    const reason = this.connectionProblem || this.delivery.reasons.join('; also, ');
     if (reason !== '') return { state: 'unverified', reason, ...counts };
     const isVerified = this.scope !== undefined && this.schedule.isIdle;
     return { state: isVerified ? 'verified' : 'pending', reason, ...counts };
@@ -145,9 +121,8 @@ export class RetainedCheck {
     this.scope = scope;
     this.failed.clear();
     this.hasMoreFailed = false;
-    this.unreadable = [];
-    this.unverified.clear();
-    this.unportable.clear();
+    this.delivery.forgetUnreadable();
+    this.delivery.forgetUnportable();
     this.lostConnections = 0;
     this.connectionProblem = '';
     this.schedule.requestAll();
@@ -171,23 +146,11 @@ export class RetainedCheck {
 
   /** The publisher's connection has received a message, so the bridge may read its topic. */
   onDelivered(topic: string): void {
-    if (topic.startsWith(`${this.options.base}/state`)) this.deliveredKinds.add('state');
-  }
-
-  private get hasUnverified(): boolean {
-    return this.unverified.size > 0;
+    if (topic.startsWith(`${this.options.base}/state`)) this.delivery.onDelivered('state');
   }
 
   private get needsRetry(): boolean {
-    return this.failed.size > 0 || this.hasUnverified || this.connectionProblem !== '';
-  }
-
-  private get limitations(): string[] {
-    return [
-      ...(this.hasUnverified ? [NOT_READABLE] : []),
-      ...(this.lacksWildcards ? [NO_WILDCARDS] : []),
-      ...(this.unportable.size > 0 ? [explainUnportable(this.unportable)] : []),
-    ];
+    return this.failed.size > 0 || this.delivery.hasUnverified || this.connectionProblem !== '';
   }
 
   private locksOf(paths: Iterable<string>): Set<string> {
@@ -255,7 +218,8 @@ export class RetainedCheck {
 
   private *check(reader: RetainedReader, unchecked: Unchecked, scope: SweepScope): Task {
     const { source, deleted, log } = this.options;
-    const { repairs, lacksWildcards: lackedWildcards } = this;
+    const { repairs, delivery } = this;
+    const lackedWildcards = delivery.lacksWildcards;
     const hadFailed = this.failed.size > 0;
     yield* this.awaitPublished();
     yield* reader.connect();
@@ -270,23 +234,23 @@ export class RetainedCheck {
       );
       yield* this.checkPaths(reader, gone);
       const listed = yield* reader.sweep(scope, (paths) => this.checkPaths(reader, paths));
-      this.lacksWildcards = listed === 0 && (yield* this.ignoresWildcards(reader));
+      delivery.lacksWildcards = listed === 0 && (yield* this.ignoresWildcards(reader));
     } else {
       this.changedLocks = this.locksOf(unchecked);
       yield* this.checkPaths(reader, new Set([...unchecked, ...this.changedLocks]));
       if (this.isRetryDue) yield* this.retryFailed(reader);
-      if (this.isRetryDue && this.hasUnverified) yield* this.retryUnverified(reader);
+      if (this.isRetryDue && delivery.hasUnverified) yield* this.retryUnverified(reader);
     }
     this.isRetryDue = false;
     yield* this.checkCursor(reader);
     this.lostConnections = 0;
     this.connectionProblem = '';
-    if (this.lacksWildcards && !lackedWildcards) log.warn(`MQTT bridge: ${NO_WILDCARDS}`);
+    if (delivery.lacksWildcards && !lackedWildcards) log.warn(`MQTT bridge: ${NO_WILDCARDS}`);
     if (this.needsRetry) this.retryLater();
     const [topic] = this.failed.keys();
     if (topic !== undefined) {
       if (!hadFailed) log.warn(`MQTT bridge: ${NOT_KEPT}`, { topic });
-    } else if (this.repairs > repairs && !this.hasUnverified && this.unportable.size === 0) {
+    } else if (this.repairs > repairs && !delivery.hasUnverified && !delivery.hasUnportable) {
       const messages = this.repairs - repairs;
       log.info('MQTT bridge: republished what the broker had not kept', { messages });
     }
@@ -307,12 +271,11 @@ export class RetainedCheck {
   /** Only reads, because an ACL that hides topics from the bridge may be intended. */
   private *retryUnverified(reader: RetainedReader): Task {
     let isReadable = false;
-    yield* reader.read([...this.unverified.values()], () => {
+    yield* reader.read(this.delivery.unverifiedTopics, () => {
       isReadable = true;
     });
     if (!isReadable) return;
-    this.unreadable = [];
-    this.unverified.clear();
+    this.delivery.forgetUnreadable();
     this.schedule.requestAll();
   }
 
@@ -364,7 +327,7 @@ export class RetainedCheck {
     const readableChildren = new Map<string, number>();
     for (const target of wrong) {
       const { path, topic, found } = target;
-      if (found === 'nothing' && this.seemsUnreadable(target)) continue;
+      if (found === 'nothing' && this.delivery.seemsUnreadable(target)) continue;
       const parent = topic.slice(0, topic.lastIndexOf('/'));
       const siblings = readableChildren.get(parent) ?? 0;
       const isLikeSiblings =
@@ -384,37 +347,11 @@ export class RetainedCheck {
   private *probe(reader: RetainedReader, target: Target): Task<boolean> {
     const { path, kind, topic } = target;
     if (yield* reader.receives(topic, this.republish(target))) {
-      this.deliveredKinds.add(kind);
+      this.delivery.onDelivered(kind);
       return true;
     }
-    if (!this.suspects.has(path)) return false;
-    if (this.blameCharacters(target)) return false;
-    const isAnyReadable = this.deliveredKinds.has(kind);
-    this.unreadable.push(isAnyReadable ? topic : pathToTopic(this.options.base, kind, '/'));
+    if (this.suspects.has(path)) this.delivery.onProbeFailed(target);
     return false;
-  }
-
-  /** Returns false unless the path can explain why its topic is not delivered. */
-  private blameCharacters({ path, topic }: Target): boolean {
-    if (!this.deliveredKinds.has('state') || this.isBelowUnreadable(topic)) return false;
-    const characters = (path.match(UNPORTABLE) ?? []).filter((it) => !this.portable.has(it));
-    for (const it of characters) this.unportable.add(it);
-    return characters.length > 0;
-  }
-
-  private markUnverified(target: Target): void {
-    if (!this.blameCharacters(target)) this.unverified.set(target.kind, target.topic);
-  }
-
-  private seemsUnreadable({ topic, path }: Target): boolean {
-    const { unreadable } = this;
-    if ([...this.unportable].some((it) => path.includes(it))) return true;
-    if (!this.deliveredKinds.has('state') || unreadable.length >= UNREADABLE_MAX) return true;
-    return this.isBelowUnreadable(topic);
-  }
-
-  private isBelowUnreadable(topic: string): boolean {
-    return this.unreadable.some((root) => `${topic}/`.startsWith(`${root}/`));
   }
 
   private republish({ path, kind }: Target): Step {
@@ -436,7 +373,8 @@ export class RetainedCheck {
     const wrong: Target[] = [];
     for (const target of differing) {
       if (!this.suspects.has(target.path)) continue;
-      if (target.found === 'nothing' && this.seemsUnreadable(target)) this.markUnverified(target);
+      if (target.found === 'nothing' && this.delivery.seemsUnreadable(target))
+        this.delivery.markUnverified(target);
       else wrong.push(target);
     }
     this.suspects.clear();
@@ -456,9 +394,8 @@ export class RetainedCheck {
     const refused = yield* reader.read([...targets.keys()], (topic, payload) => {
       const target = targets.get(topic);
       if (target === undefined) return;
-      this.deliveredKinds.add(target.kind);
+      this.delivery.onRetained(target);
       if (target.kind === 'state') this.deliveredTopic ??= topic;
-      for (const it of topic.match(UNPORTABLE) ?? []) this.portable.add(it);
       target.found = this.isRight(target, payload) ? 'right' : 'wrong';
       if (target.found === 'right' || !this.isShortened(target, payload)) return;
       target.found = 'right';
@@ -471,9 +408,7 @@ export class RetainedCheck {
           ? shortened.has(path) || this.isRight(target, NOTHING)
           : found === 'right';
       if (isRight) this.failed.delete(topic);
-      // A broker that refuses the character cannot retain the topic of a deleted znode either.
-      const isHarmless = isRight && path.search(UNPORTABLE) >= 0;
-      if (refused.has(topic) && !isHarmless) this.markUnverified(target);
+      if (refused.has(topic)) this.delivery.onRefused(target, isRight);
       return !isRight && !refused.has(topic);
     });
   }
@@ -501,7 +436,7 @@ export class RetainedCheck {
       else {
         // In the order of publish-items.ts: a value follows its state, and is cleared before it.
         const both: RetainedKind[] = node ? ['state', 'value'] : ['value', 'state'];
-        const kinds: Kind[] = both.filter((it) => it === 'state' || this.scope?.hasValues);
+        const kinds: TopicKind[] = both.filter((it) => it === 'state' || this.scope?.hasValues);
         if (this.mayHaveLockTopic(path)) kinds.push('lock');
         for (const kind of kinds) {
           const topic = pathToTopic(base, kind, path);
@@ -537,7 +472,7 @@ export class RetainedCheck {
       // A newer cursor follows a change, which is checked later.
       if (sent === undefined || sent !== memory.sent) return;
       if (retained === encodeCursor(sent)) return void this.failed.delete(topic);
-      if (retained === '' && (this.hasUnverified || !this.deliveredKinds.has('state'))) return;
+      if (retained === '' && (this.delivery.hasUnverified || !this.delivery.deliversState)) return;
       if (attempt === PAUSES_MS.length) return this.giveUp(topic);
       // The first difference may only mean that the cursor was still in flight.
       if (attempt > 0) this.publisher.republishCursor();
@@ -570,11 +505,4 @@ export class RetainedCheck {
     const { source, filter } = this.options;
     for (const { path } of source.nodes()) yield filter.isSelected(path) ? path : undefined;
   }
-}
-
-function explainUnportable(characters: Iterable<string>): string {
-  return (
-    `the broker refuses or changes topics with ${describeCharacters(characters)} (RabbitMQ makes ` +
-    `dots slashes); rename or exclude these znodes, ${RESYNC}`
-  );
 }
