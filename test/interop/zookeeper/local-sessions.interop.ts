@@ -13,6 +13,7 @@ import {
 } from '../../helpers/clients/session-scenario-lines.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const ENABLED = ['localSessionsEnabled=true'];
 const UPGRADING = [...ENABLED, 'localSessionsUpgradingEnabled=true'];
@@ -33,6 +34,8 @@ function defineScenarios(
         const sids = ensemble.servers.map(({ sid }) => sid);
         const followers = sids.filter((sid) => sid !== leader);
         const kinds = new Map(followers.map((sid) => [kindOf(ensemble, sid), sid]));
+        const newcomer = kindOfLeader === 'apache' ? kinds.get('picket') : undefined;
+        if (newcomer !== undefined) await awaitVote(ensemble, newcomer);
         for (const firstSid of [leader, ...kinds.values()]) {
           const secondSid = sids.find((sid) => sid !== firstSid && sid !== leader) ?? leader;
           const lines = await new SessionScenario(
@@ -52,6 +55,14 @@ function defineScenarios(
       }),
     );
   }
+}
+
+/** A new server earns its vote with a write, which the scenario would take for a session's. */
+async function awaitVote(ensemble: Ensemble, sid: number): Promise<void> {
+  await until(`the vote of server ${sid}`, 30_000, () =>
+    ensemble.log(sid).includes('regained its vote'),
+  );
+  await awaitEqualZxids(ensemble);
 }
 
 function kindOf(ensemble: Ensemble, sid: number): 'apache' | 'picket' {
