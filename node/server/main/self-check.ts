@@ -14,7 +14,7 @@ import { type DiskSpace, findOwnProblems } from '../ensemble/health/own-problems
 import type { FindingSummary } from '../mqtt/envelope.ts';
 
 const CHECK_INTERVAL_MS = 60_000;
-/** While a problem is unconfirmed, so that two short ones do not look like a long one. */
+/** The interval while a problem is unconfirmed, so that two brief ones do not count as one. */
 const WATCH_INTERVAL_MS = 2000;
 const DAY_MS = 86_400_000;
 /** Any other problem may be part of a restart or an election, so it must last for a minute. */
@@ -82,7 +82,7 @@ async function measure(directory: string, neededBytes: number): Promise<DiskSpac
   return [{ directory, freeBytes: bavail * bsize, neededBytes, files, ffree }];
 }
 
-/** Of the text, whose figures change, only the server counts. */
+/** Identifies a problem across checks. The figures in its text change, but the server id stays. */
 function kindOf({ code, severity, text }: Finding): string {
   return `${severity} ${code} ${/server \d+/.exec(text)?.[0]}`;
 }

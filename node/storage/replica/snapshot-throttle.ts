@@ -7,7 +7,7 @@ import type { Timers } from '../../core/clock.ts';
 
 /** 4 MiB per second, an estimate of what a cheap SD card sustains alongside the journal. */
 const BYTES_PER_MS = 4194;
-/** A slice of large values earns a pause of seconds, in which the snapshot may become urgent. */
+/** Pauses are split into steps of 16 ms, because the disk can fill up during a long one. */
 const PAUSE_BYTES_MAX = 64 * 1024;
 
 export class SnapshotHeldError extends Error {}
@@ -35,7 +35,10 @@ export class SnapshotThrottle {
     this.reasons.delete(reason);
   }
 
-  /** Calls `done` when writing may continue, or with an error if snapshots are on hold. */
+  /**
+   * Calls `done` when writing may continue, or with an error if snapshots are on hold. The pause
+   * ends early once `isUrgent` returns true.
+   */
   next(
     bytes: number,
     isUrgent: () => boolean,

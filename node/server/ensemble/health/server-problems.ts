@@ -124,15 +124,16 @@ function* bridgeProblems({ bridges, leaderSid, views }: Reports): Findings {
   const reasons = new Map<number, string>();
   for (const { sid, state, reason, retained } of bridges) {
     // Another finding explains why a server has no leader.
-    const isAlone = leaderSid === null || views.some((it) => it.askedSid === sid && it.waitsFor);
-    if (reason !== '' && !(isAlone && state === 'paused')) reasons.set(sid, reason);
+    const isLeaderless =
+      leaderSid === null || views.some((it) => it.askedSid === sid && it.waitsFor);
+    if (reason !== '' && !(isLeaderless && state === 'paused')) reasons.set(sid, reason);
     if (!retained?.reason) continue;
     const severity = retained.state === 'diverged' ? 'warning' : 'note';
     const text = `the MQTT ${describeRetained(retained)}`;
     yield finding(severity, 'mqtt-retained', text, BROKER_LIMITS_REMEDY);
   }
   for (const [reason, sids] of groupByValue(reasons)) {
-    // The reason of a bridge that publishes names what the broker refuses.
+    // If the bridge still publishes, the broker is up and only refuses some messages.
     const isUp = bridges.some((it) => sids.includes(it.sid) && it.state === 'publishing');
     const remedy = isUp
       ? BROKER_LIMITS_REMEDY

@@ -44,7 +44,7 @@ export class Outages {
   /** The boards that a step is taking down. By hand, that takes a while. */
   switching: readonly number[] = [];
   readonly periods: OutagePeriod[] = [];
-  /** What the lab reported last. */
+  /** The lab has reported the loss of the majority, and not yet its return. */
   isMajorityLost = false;
   majorityBackMs = 0;
   private readonly run: WatchedRun;
