@@ -141,6 +141,11 @@ export class ZooKeeperClient {
     return this.session.sessionId.toBigInt();
   }
 
+  /** The last transaction that a server had applied when it replied to this client. */
+  get lastZxid(): number {
+    return this.session.lastZxidSeen;
+  }
+
   /** The session that was given up without contact, and that the ensemble may still have. */
   get abandoned(): AbandonedSession | undefined {
     return this.session.abandoned;

@@ -140,7 +140,7 @@ export class ZooKeeperSession {
   private hasRealSession = false;
   private password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
   private grantedTimeoutMs: number;
-  private lastZxidSeen = 0;
+  lastZxidSeen = 0;
   /**
    * Watches are restored as of this zxid. Using the zxid of a watch event could lose events,
    * because the connection can close between two events of one transaction.

@@ -1,9 +1,9 @@
 /** Writes the `picket` commands that messages recommend, so that they can be pasted. */
 
 type Subcommand =
-  | ('backup' | 'board' | 'certs' | 'check' | 'cli' | 'config' | 'doctor' | 'host' | 'import')
-  | ('init' | 'invite' | 'join' | 'leave' | 'log' | 'members' | 'mqtt' | 'power' | 'recover')
-  | ('restart' | 'restore' | 'server' | 'set-aside' | 'status' | 'user');
+  | ('backup' | 'board' | 'certs' | 'check' | 'cli' | 'config' | 'doctor' | 'history' | 'host')
+  | ('import' | 'init' | 'invite' | 'join' | 'leave' | 'log' | 'members' | 'mqtt' | 'power')
+  | ('recover' | 'restart' | 'restore' | 'revert' | 'server' | 'set-aside' | 'status' | 'user');
 
 /** A subcommand with its arguments. */
 export type CommandWords = Subcommand | `${Subcommand} ${string}`;

@@ -152,7 +152,8 @@ export async function restoreBackup(
   };
 }
 
-async function readBackup(
+/** Streams the contents to `sink`. Throws ApacheDataDamagedError, possibly midway. */
+export async function readBackup(
   file: string,
   sink: SnapshotParts,
   onProgress: (fraction: number) => void,

@@ -16,6 +16,7 @@ import { formatZxid } from '../../core/zxid.ts';
 import { DataDirLockedError, RepairUnfinishedError, StorageError } from '../log/errors.ts';
 import {
   type JournalHistory,
+  type JournalReadResult,
   readJournal,
   readJournalSummary,
 } from '../log/journal/journal-reader.ts';
@@ -47,13 +48,19 @@ export function readHistory(
   directories: DataDirs,
   sink: CommittedSink | null = null,
 ): JournalHistory | null {
+  return readAnyJournal(directories, sink)?.history ?? null;
+}
+
+function readAnyJournal(
+  directories: DataDirs,
+  sink: CommittedSink | null,
+): JournalReadResult | null {
   const directory = journalDirectoryOf(directories);
   const snapshotDirectory = snapshotDirectoryOf(directories);
   const disk = new OsDisk();
   if (readRepairFence(disk, snapshotDirectory))
     throw new RepairUnfinishedError(directories.dataDir);
-  const location = { disk, directory, snapshotDirectory, sid: null };
-  return readJournal(location, sink)?.history ?? null;
+  return readJournal({ disk, directory, snapshotDirectory, sid: null }, sink);
 }
 
 /** Null if no membership is stored, or if the journal is unreadable, which other checks report. */
@@ -86,34 +93,43 @@ export function readMembersInForce(config: PeerConfig): Configuration | null {
 
 /** Takes no lock and writes nothing. Throws StorageError. */
 export function readPicketData(directories: DataDirs): PicketData {
-  const disk = new OsDisk();
   expectStopped(directories);
-  if (new Quarantine({ disk, ...directories }).isMarked)
-    throw new UnconfirmedDataError("this server's tree diverged from that of its quorum");
   // Build the tree while reading the journal, because the transactions could need as much memory as
   // the tree if they were all read first.
-  const recoveredTree = new RecoveredTree(disk, snapshotDirectoryOf(directories));
-  const history = readHistory(directories, recoveredTree);
-  if (history === null) {
+  const recoveredTree = new RecoveredTree(new OsDisk(), snapshotDirectoryOf(directories));
+  const { history } = readConfirmedJournal(directories, recoveredTree);
+  const { tree } = recoveredTree;
+  for (const { txn: bytes } of history.txns) {
+    const { header, txn } = decodeTxn(bytes);
+    tree.apply(header, txn);
+  }
+  return { tree, history };
+}
+
+/** Throws StorageError, also if the data may differ from what the ensemble has committed. */
+export function readConfirmedJournal(
+  directories: DataDirs,
+  sink: CommittedSink,
+): JournalReadResult {
+  const disk = new OsDisk();
+  if (new Quarantine({ disk, ...directories }).isMarked)
+    throw new UnconfirmedDataError("this server's tree diverged from that of its quorum");
+  const journal = readAnyJournal(directories, sink);
+  if (journal === null) {
     throw new NotPicketDataError(
       `${journalDirectoryOf(directories)} contains no Picket journal`,
       "Specify the server's dataDir, and add --log-dir if it has a separate dataLogDir",
     );
   }
-  if (!history.hasVote && hasRepairRecord(disk, directories))
+  const { hasVote, committed, confirmed } = journal.history;
+  if (!hasVote && hasRepairRecord(disk, directories))
     throw new RepairUnfinishedError(directories.dataDir);
-  const { committed, confirmed, txns } = history;
   if (confirmed < committed) {
     throw new UnconfirmedDataError(
       `this server was stopped while synchronizing with a leader up to ${formatZxid(committed)}`,
     );
   }
-  const { tree } = recoveredTree;
-  for (const { txn: bytes } of txns) {
-    const { header, txn } = decodeTxn(bytes);
-    tree.apply(header, txn);
-  }
-  return { tree, history };
+  return journal;
 }
 
 export class NotPicketDataError extends StorageError {

@@ -27,6 +27,7 @@ import { durationOption, durationParser } from './common/duration.ts';
 import { wholeNumber } from './common/whole-number.ts';
 import { addConfigCommands } from './config/config-options.ts';
 import type { DoctorOptions } from './doctor/doctor-command.ts';
+import { addHistoryCommands } from './history/history-options.ts';
 import { addLabCommands } from './lab/lab-options.ts';
 import { addMembersCommand } from './members/members-options.ts';
 import type { MqttOptions } from './mqtt/mqtt-command.ts';
@@ -215,6 +216,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addRecoverCommand(program, setExitCode);
 
   program.commandsGroup('Managing data:');
+  addHistoryCommands(program, setExitCode);
   addBackupCommands(program, setExitCode);
   addStorageCommands(program, setExitCode);
 

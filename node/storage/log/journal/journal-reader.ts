@@ -117,9 +117,14 @@ export function readJournal(
   if (mark !== null) highWaterMarks.set(path.join(snapshotDirectory, END_MARK_NAME), mark);
   const open = readLastSegment(disk, directory, survey, highWaterMarks);
   const { segment: last, scan } = open;
-  const base = chooseBaseSnapshot(disk, snapshotDirectory, findCurrentSnapshots(last, scan));
+  const { snapshots, start } = foldSnapshots(last, scan);
+  const firstState = begins.get(firstSeq)?.state ?? null;
+  const base =
+    sink?.wantsAll && firstState !== null
+      ? { zxid: Math.max(lastZxidOf(firstState), start), bytes: 0, damaged: [] }
+      : chooseBaseSnapshot(disk, snapshotDirectory, snapshots);
   sink?.begin(base.zxid);
-  const replay = new Replay(base, begins.get(firstSeq)?.state ?? null, sink);
+  const replay = new Replay(base, firstState, sink);
   const damaged = new Map(survey.damaged);
   const unusedSeqs = [...survey.unusedSeqs];
   const segments: SegmentInfo[] = [];
@@ -127,6 +132,7 @@ export function readJournal(
   /** The damage that has cost transactions above the base, unless a later snapshot replaces them. */
   let loss = damaged.get(begins.get(firstSeq)?.previous?.seq ?? 0);
   for (const [index, seq] of seqs.entries()) {
+    sink?.onProgress?.(index / seqs.length);
     const begin = begins.get(seq);
     const precedingZxid = begin === undefined ? base.zxid : replay.fold.last;
     segments.push({ seq, precedingZxid, previous: begin?.previous ?? null });
@@ -288,13 +294,16 @@ function buildHistory(
 }
 
 /** The journal's current snapshots, found first so that the replay can skip what they contain. */
-function findCurrentSnapshots(last: OpenedSegment, { records }: ScannedSegment): readonly Zxid[] {
+function foldSnapshots(
+  last: OpenedSegment,
+  { records }: ScannedSegment,
+): Pick<FoldState, 'snapshots' | 'start'> {
   const fold = new Fold(beginOf(last).state);
   for (const record of records) {
     if (record.type !== RecordType.snapshot) continue;
     fold.apply(decodePayload(last.path, record, () => decodeRecord(record)));
   }
-  return fold.state.snapshots;
+  return fold.state;
 }
 
 /**

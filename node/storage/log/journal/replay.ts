@@ -26,6 +26,9 @@ import {
 
 /** Receives the committed part of the history while the journal is being read. */
 export interface CommittedSink {
+  /** Start at the oldest transaction that the journal has, instead of at a snapshot. */
+  readonly wantsAll?: boolean;
+  onProgress?(fraction: number): void;
   /** Called first, with the zxid of the verified base snapshot; 0 for the empty tree. */
   begin(snapshotZxid: Zxid): void;
   /** The next transaction. Its bytes are valid only during the call. */

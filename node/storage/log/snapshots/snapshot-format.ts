@@ -66,7 +66,7 @@ export interface SnapshotSource {
 export interface SnapshotSink {
   addSession(id: SessionId, timeoutMs: number): void;
   /** If present, `addNode` gets only the znodes that it declines. */
-  readonly loader?: BulkLoader;
+  readonly loader?: Pick<BulkLoader, 'selectParent' | 'add'>;
   addNode(node: SnapshotNode): void;
 }
 

@@ -44,7 +44,17 @@ export function loadSnapshot(
   zxid: Zxid,
   sink: SnapshotSink | null,
 ): { readonly bytes: number } {
-  const target = path.join(directory, snapshotName(zxid));
+  return loadSnapshotFile(disk, path.join(directory, snapshotName(zxid)), zxid, sink);
+}
+
+/** Like `loadSnapshot`, for a file of any name. `onFrame` gets the number of bytes read so far. */
+export function loadSnapshotFile(
+  disk: Disk,
+  target: string,
+  zxid: Zxid,
+  sink: SnapshotSink | null,
+  onFrame?: (bytes: number) => void,
+): { readonly bytes: number } {
   let file: DiskFile;
   try {
     file = disk.openSync(target, 'read');
@@ -54,7 +64,10 @@ export function loadSnapshot(
   }
   try {
     const reader = new SnapshotReader(file, zxid, sink);
-    while (!reader.isComplete) reader.readFrame();
+    while (!reader.isComplete) {
+      reader.readFrame();
+      onFrame?.(reader.offset);
+    }
     reader.expectEnd();
     return { bytes: reader.offset };
   } finally {

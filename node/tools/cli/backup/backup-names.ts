@@ -7,11 +7,13 @@ import { formatZxid, type Zxid } from '../../../core/zxid.ts';
 import type { BackupSummary } from '../../../storage/apache/backup-file.ts';
 
 export const BACKUP_SUFFIX = '.backup';
-const NAME = /^picket-(\d{6,15})-\w+-([0-9a-f]{16}|unknown)-(0x[0-9a-f]+)\.backup$/;
+const NAME = /^picket-(\d{6,15})-(\w+)-([0-9a-f]{16}|unknown)-(0x[0-9a-f]+)\.backup$/;
 
 export interface NamedBackup {
   readonly name: string;
   readonly sequence: number;
+  /** NaN if the name has no valid time. */
+  readonly timeMs: number;
   readonly ensembleId: string | null;
   readonly zxid: Zxid;
 }
@@ -19,10 +21,11 @@ export interface NamedBackup {
 /** Newest first. Other files are ignored, so they are never counted or deleted. */
 export function listBackups(names: readonly string[]): NamedBackup[] {
   const backups = names.flatMap((name) => {
-    const [, sequence, id = '', zxid] = NAME.exec(name) ?? [];
+    const [, sequence, time = '', id = '', zxid] = NAME.exec(name) ?? [];
     if (sequence === undefined) return [];
     const ensembleId = id === 'unknown' ? null : id;
-    return [{ name, sequence: Number(sequence), ensembleId, zxid: Number(zxid) }];
+    const timeMs = Date.parse(time.replace(/^(\d{4})(..)(..T..)(..)/, '$1-$2-$3:$4:'));
+    return [{ name, sequence: Number(sequence), timeMs, ensembleId, zxid: Number(zxid) }];
   });
   // Boards that share a directory may pick the same number, so break ties by name.
   return backups.sort((a, b) => b.sequence - a.sequence || (a.name < b.name ? 1 : -1));

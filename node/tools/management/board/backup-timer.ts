@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { playbookCommand } from '../../../common/config/remedies.ts';
 import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { readOrEmpty } from '../../../common/formats/optional-files.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { replaceFileSync } from '../../../storage/log/replace-file.ts';
 import { CommandError } from '../command/command-error.ts';
@@ -25,6 +26,7 @@ PICKET_BACKUP_OPTIONS=--allow-same-disk
 `;
 
 const OPTIONS_LINE = /^\s*PICKET_BACKUP_OPTIONS\s*=\s*(["']?)(.*?)\1\s*$/;
+const DIRECTORY_LINE = /^\s*PICKET_BACKUP_DIR\s*=\s*(["']?)(.*?)\1\s*$/;
 const CONTINUED_LINE = /^([^#;\n].*)\\\r?\n/gm;
 
 export function createDefaultDirectory(): void {
@@ -33,6 +35,13 @@ export function createDefaultDirectory(): void {
 
 export function hasDefaultSettings(): boolean {
   return readTextIfExists(BACKUP_SETTINGS) === DEFAULT_SETTINGS;
+}
+
+/** The directory to which the timer writes, as far as this user can tell. */
+export function readBackupDirectory(): string {
+  const lines = readOrEmpty(BACKUP_SETTINGS).replace(CONTINUED_LINE, '$1').split(/\r?\n/);
+  // systemd uses the last assignment.
+  return lines.flatMap((line) => DIRECTORY_LINE.exec(line)?.[2] ?? []).at(-1) || DEFAULT_DIRECTORY;
 }
 
 export function writeSettings(text: string): void {

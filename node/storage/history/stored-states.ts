@@ -1,0 +1,86 @@
+/** Finds the files that hold the whole tree at one zxid, and loads a subtree from one of them. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { listOrEmpty, statOf } from '../../common/formats/optional-files.ts';
+import { initialRecord, SPECIAL_PATHS } from '../../core/tree/special-znodes.ts';
+import type { Zxid } from '../../core/zxid.ts';
+import { readBackup } from '../apache/backup-file.ts';
+import { OsDisk } from '../log/os-disk.ts';
+import { keptDirectoryOf, listKept } from '../log/snapshots/kept-names.ts';
+import { type SnapshotSink, snapshotZxid } from '../log/snapshots/snapshot-format.ts';
+import { loadSnapshotFile } from '../log/snapshots/snapshot-reader.ts';
+import { detach, isInScope, type Scope, type Subtree } from './subtree.ts';
+
+export interface Moment {
+  readonly zxid: Zxid;
+  /** By a clock that may be wrong, so only the zxid orders moments. */
+  readonly timeMs: number;
+}
+
+export interface StoredState extends Moment {
+  readonly source: 'snapshot' | 'backup';
+  readonly file: string;
+}
+
+/** The files in `snapshots` itself. Only the journal tells which of them were committed. */
+export function listCurrentSnapshots(directory: string): StoredState[] {
+  return listOrEmpty(directory).flatMap((name) => {
+    const [file, zxid] = [path.join(directory, name), snapshotZxid(name)];
+    const timeMs = statOf(file)?.mtimeMs;
+    if (zxid === null || timeMs === undefined) return [];
+    return [{ source: 'snapshot', file, zxid, timeMs }];
+  });
+}
+
+export function listKeptSnapshots(
+  snapshotDirectory: string,
+  ensembleId: string | null,
+): StoredState[] {
+  const directory = keptDirectoryOf(snapshotDirectory);
+  return listKept(listOrEmpty(directory))
+    .filter((it) => it.ensembleId === null || it.ensembleId === ensembleId)
+    .map(({ name, zxid, timeMs }) => {
+      return { source: 'snapshot', file: path.join(directory, name), zxid, timeMs };
+    });
+}
+
+export function initialSubtree(scope: Scope): Subtree {
+  const paths = SPECIAL_PATHS.filter((it) => isInScope(it, scope));
+  return new Map(paths.map((it) => [it, initialRecord(it)]));
+}
+
+/** Rejects with a StorageError or a system error. */
+export async function loadSubtree(
+  { source, file, zxid }: StoredState,
+  scope: Scope,
+  onProgress: (fraction: number) => void,
+): Promise<Subtree> {
+  const subtree: Subtree = new Map();
+  const sink: SnapshotSink = {
+    addSession() {},
+    addNode(znode) {
+      if (isInScope(znode.path, scope))
+        subtree.set(znode.path, { ...znode, data: detach(znode.data) });
+    },
+    loader: skipOtherParents(scope),
+  };
+  if (source === 'backup') await readBackup(file, sink, onProgress);
+  else {
+    const { size } = fs.statSync(file);
+    loadSnapshotFile(new OsDisk(), file, zxid, sink, (bytes) => onProgress(bytes / size));
+  }
+  return subtree;
+}
+
+/** Saves decoding the znodes whose parent is neither above nor below the scope's path. */
+function skipOtherParents(scope: Scope): NonNullable<SnapshotSink['loader']> {
+  const root = Buffer.from(scope.path);
+  return {
+    selectParent(bytes, start, end) {
+      const length = Math.min(root.length, end - start);
+      for (let i = 0; i < length; i += 1) if (bytes[start + i] !== root[i]) return true;
+      return false;
+    },
+    add: () => true,
+  };
+}

@@ -1,0 +1,235 @@
+/**
+ * `picket revert PATH`: puts a subtree back with ordinary writes. Its present state also comes from
+ * the board's files, because replies show neither the type of a znode nor one consistent moment.
+ */
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { ZooKeeperError } from '../../../client/session/client-error.ts';
+import { ZooKeeperClient } from '../../../client/session/zookeeper-client.ts';
+import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
+import { picket } from '../../../common/formats/command-text.ts';
+import { shellQuote } from '../../../common/formats/shell-quote.ts';
+import { ErrorCode } from '../../../core/request/error-code.ts';
+import { isInSubtree } from '../../../core/tree/path.ts';
+import { counterOf, formatZxid, type Zxid } from '../../../core/zxid.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import type { Timeline } from '../../../storage/history/timeline.ts';
+import { askYesOrNo } from '../../management/command/ask.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { POLL_MS } from '../../management/command/poll.ts';
+import type { Progress } from '../../management/command/progress.ts';
+import { print } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { boardAccessOf } from '../../management/connection/board-access.ts';
+import {
+  type ConnectionOptions,
+  connectionOptions,
+} from '../../management/connection/connection-options.ts';
+import { messageWithLoginHint } from '../../management/connection/login-hint.ts';
+import { loadLocalConfig, PermissionDeniedError } from '../../management/connection/own-config.ts';
+import { withReserve } from '../../management/connection/reserve.ts';
+import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
+import { BoardPast, type NamedBackup, type PastOptions } from './board-past.ts';
+import { countZnodes } from './history-text.ts';
+import { planRevert, type RevertPlan } from './revert-plan.ts';
+import { listSteps } from './revert-steps.ts';
+import { describeStored, findTarget, type RevertTarget } from './revert-target.ts';
+import { describeActions, describeLimits, describeSkipped } from './revert-text.ts';
+import { RevertWriter } from './revert-writer.ts';
+import type { When } from './when.ts';
+
+export interface RevertOptions extends PastOptions, Omit<ConnectionOptions, 'config'> {
+  readonly to?: When;
+  readonly deleteNew: boolean;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
+interface Server {
+  readonly target: Target;
+  readonly requestBytesMax: number;
+}
+
+const TIMEOUT_MS = 10_000;
+const OTHER_BOARD = 'Run this command on a board that serves';
+
+export function runRevert(root: string, options: RevertOptions): Promise<number> {
+  return runTool('revert', async (progress) => {
+    if (isInSubtree(root, '/zookeeper'))
+      throw new CommandError('/zookeeper belongs to the servers, and cannot be reverted');
+    const scope = { path: root, hasDescendants: true, hasAncestors: true };
+    const past = new BoardPast(scope, options, progress);
+    const named = await past.readNamedBackup();
+    if (named?.isForeign && options.to !== undefined)
+      throw new CommandError(`${named.file} is not known to be of this ensemble; omit --to`);
+    const server = await findServer(past, options);
+    const timeline = await readPresent(past, server, named);
+    const target =
+      named !== null && options.to === undefined
+        ? describeStored(await past.load(named), named.isForeign ? [FOREIGN_NOTE] : [])
+        : await findTarget(timeline, root, options.to);
+    const present = timeline.current.znodes;
+    const plan = planRevert(root, target.state.znodes, present, options.deleteNew);
+    progress.clear();
+    print(`Revert ${root} to ${target.description}.`, ...target.notes, '');
+    if (plan.actions.length === 0) {
+      if (!present.has(root) && !target.state.znodes.has(root)) {
+        const remedy = `find a moment with ${formatCommand(`history ${shellQuote(root)}`, options)}`;
+        throw new CommandError(`${root} did not exist then; ${remedy}`, ExitCode.noZnode);
+      }
+      print('Nothing to change.', ...describeLimits(plan));
+      return ExitCode.ok;
+    }
+    for (const line of [...describeActions(plan, options.dryRun), ...describeLimits(plan)])
+      print(line);
+    if (options.dryRun) return ExitCode.ok;
+    const finish = formatFinish(root, target, named, options);
+    print('', `To finish after an interruption: ${finish}`);
+    print(`To undo this revert: ${formatUndo(root, plan, timeline.end, options)}`);
+    await confirm(options);
+    await write(plan, server, finish, progress);
+    print(`Reverted ${countZnodes(plan.actions.length)}.`);
+    return ExitCode.ok;
+  });
+}
+
+const FOREIGN_NOTE = 'This backup is not known to be of this ensemble.';
+
+async function findServer(past: BoardPast, options: RevertOptions): Promise<Server> {
+  if (!past.isServerRunning)
+    throw new CommandError("this board's server is not running", ExitCode.unreachable, OTHER_BOARD);
+  try {
+    const config = loadLocalConfig(options.config);
+    const context = { opensSession: true, isManaging: true, board: boardAccessOf(config) };
+    const target = await resolveCommandTarget('revert', options, context);
+    const requestBytesMax = config.juteMaxBufferBytes;
+    return { target: withReserve(target, config.dataDir, target.hosts[0]), requestBytesMax };
+  } catch (error) {
+    throw error instanceof PermissionDeniedError ? new CommandError(error.message) : error;
+  }
+}
+
+/** Reading blocks the event loop, so no session stays open meanwhile. */
+async function readPresent(
+  past: BoardPast,
+  server: Server,
+  named: NamedBackup | null,
+): Promise<Timeline> {
+  const zxid = await withClient(server, async (client) => {
+    await client.sync('/');
+    return client.lastZxid;
+  });
+  for (const deadlineMs = performance.now() + TIMEOUT_MS; ; await delay(POLL_MS)) {
+    const isLastTry = performance.now() > deadlineMs;
+    const timeline = await past.readTimeline(zxid, named);
+    // The others may commit a write before this board's disk has it.
+    if (timeline.end >= zxid || counterOf(zxid) === 0) return timeline;
+    if (isLastTry) {
+      const remedy = 'Run this command on another board';
+      throw new CommandError("this board's journal lags behind", ExitCode.unreachable, remedy);
+    }
+  }
+}
+
+async function confirm({ yes }: RevertOptions): Promise<void> {
+  if (yes) return;
+  if (!process.stdin.isTTY)
+    throw new CommandError('nothing was changed. To revert without a terminal, pass --yes');
+  if (!(await askYesOrNo('Revert?')))
+    throw new CommandError('the revert was not confirmed. Nothing was changed');
+}
+
+/** Rejects with a CommandError unless every step was applied. */
+async function write(
+  plan: RevertPlan,
+  server: Server,
+  finish: string,
+  progress: Progress,
+): Promise<void> {
+  const { requestBytesMax } = server;
+  const skipped = await withClient(server, async (client) => {
+    const steps = listSteps(plan, { ids: await client.whoAmI(), requestBytesMax });
+    const writer = new RevertWriter(client, requestBytesMax);
+    try {
+      await writer.run(steps, (fraction) => progress.show('Writing', fraction));
+    } catch (error) {
+      if (!(error instanceof ZooKeeperError)) throw error;
+      const cause =
+        error.code === ErrorCode.quotaExceeded
+          ? `${error.path} exceeds a quota, or the tree is full`
+          : error.message;
+      const lines = [`the revert stopped partway: ${cause}`, `To finish it, run: ${finish}`];
+      throw failure(lines, ExitCode.outcomeUnknown);
+    }
+    return writer.skipped;
+  });
+  progress.clear();
+  if (skipped.size === 0) return;
+  const reasons = new Set(skipped.values());
+  const login = reasons.has('denied') ? ', with another --login-file or --sasl-file' : '';
+  const remedy = `Any others were reverted. To see what is left${login}: ${finish}`;
+  const exitCode = reasons.has('invalidAcl') ? ExitCode.rejected : ExitCode.conflict;
+  throw failure([...describeSkipped(skipped), remedy], login ? ExitCode.denied : exitCode);
+}
+
+function failure(lines: readonly string[], exitCode: number): CommandError {
+  return CommandError.multiline(lines.join('\n'), exitCode);
+}
+
+async function withClient<T>(
+  { target, requestBytesMax }: Server,
+  work: (client: ZooKeeperClient) => Promise<T>,
+): Promise<T> {
+  const client = new ZooKeeperClient({
+    connectString: target.server,
+    dial: target.dial,
+    sessionTimeoutMs: TIMEOUT_MS,
+    requestBytesMax,
+  });
+  try {
+    await client.connect();
+    return await work(client);
+  } catch (error) {
+    if (!(error instanceof ZooKeeperError)) throw error;
+    if (error.constructor === ZooKeeperError && error.code === ErrorCode.connectionLoss) {
+      const remedy = `${OTHER_BOARD}; ${picket('status')} shows which do`;
+      throw new CommandError("this board's server does not serve", ExitCode.unreachable, remedy);
+    }
+    throw new CommandError(messageWithLoginHint(error), ExitCode.denied);
+  } finally {
+    await client.close();
+  }
+}
+
+function formatFinish(
+  root: string,
+  { state }: RevertTarget,
+  named: NamedBackup | null,
+  options: RevertOptions,
+): string {
+  const flags = [
+    ...(named?.isForeign ? [] : ['--to', formatZxid(state.zxid)]),
+    ...(options.backup === undefined ? [] : ['--backup', options.backup]),
+    ...(options.deleteNew ? ['--delete-new'] : []),
+  ];
+  return formatCommand(`revert ${[root, ...flags].map(shellQuote).join(' ')}`, options);
+}
+
+function formatUndo(root: string, plan: RevertPlan, zxid: Zxid, options: RevertOptions): string {
+  const created = plan.actions.filter(({ kind }) => kind === 'create');
+  const top = created.find(({ path }) => isInSubtree(root, path))?.path ?? root;
+  const flag = created.length > 0 ? ' --delete-new' : '';
+  return formatCommand(`revert ${shellQuote(top)} --to ${formatZxid(zxid)}${flag}`, options);
+}
+
+/** Repeats the options with which this command reaches its server. */
+function formatCommand(words: `${'history' | 'revert'} ${string}`, options: RevertOptions): string {
+  const groups = words.startsWith('revert') ? (['tls', 'login'] as const) : (['tls'] as const);
+  const flags = connectionOptions(groups).flatMap((option) => {
+    const value: unknown = Reflect.get(options, option.attributeName());
+    if (!value) return [];
+    return typeof value === 'string' ? [`--${option.name()}`, value] : [`--${option.name()}`];
+  });
+  if (options.config !== CONFIG_DEFAULT) flags.unshift('--config', options.config);
+  return [picket(words), ...flags.map(shellQuote)].join(' ');
+}

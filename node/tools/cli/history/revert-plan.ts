@@ -1,0 +1,144 @@
+/** Compares a subtree with an earlier state of it, and decides what `picket revert` changes. */
+import { isInSubtree, parentOf } from '../../../core/tree/path.ts';
+import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
+import {
+  isEphemeral,
+  isSameAcl,
+  isSameData,
+  type Subtree,
+} from '../../../storage/history/subtree.ts';
+
+/** `recreate`: no request changes the type of a znode, so it and its descendants are replaced. */
+export type Action =
+  | { readonly kind: 'create'; readonly path: string; readonly old: ZnodeRecord }
+  | { readonly kind: 'delete'; readonly path: string; readonly now: ZnodeRecord }
+  | {
+      readonly kind: 'change' | 'recreate';
+      readonly path: string;
+      readonly old: ZnodeRecord;
+      readonly now: ZnodeRecord;
+    };
+
+/** A parent whose sequence counter would be too low for the sequential children that it gets. */
+export interface Counter {
+  readonly path: string;
+  /** How many numbers it has to skip. */
+  readonly shortfall: number;
+}
+
+export interface RevertPlan {
+  /** Parents first, then in their original order. */
+  readonly actions: readonly Action[];
+  /** The counters to advance, and those that are too far behind for that. */
+  readonly counters: readonly Counter[];
+  readonly lowCounters: readonly Counter[];
+  /** Created since, and not to be deleted. */
+  readonly newer: readonly string[];
+  /** They differ, but are ephemeral now, or above or below an ephemeral znode. */
+  readonly blockedByEphemerals: readonly string[];
+  /** Their type differs, but replacing them would delete newer znodes. */
+  readonly blockedByNewer: readonly string[];
+}
+
+/** Skipping a number costs a create and a delete, which watches and MQTT also see. */
+export const SKIPPED_NUMBERS_MAX = 20_000;
+
+export function isRevertible(path: string, root: string): boolean {
+  return isInSubtree(path, root) && !isInSubtree(path, '/zookeeper');
+}
+
+/** Both states include the ancestors of `root`, which are restored only if they are missing. */
+export function planRevert(
+  root: string,
+  past: Subtree,
+  present: Subtree,
+  deletesNew: boolean,
+): RevertPlan {
+  const lastingIn = (subtree: Subtree): Subtree =>
+    new Map([...subtree].filter(([path, it]) => isRevertible(path, root) && !isEphemeral(it)));
+  const [olds, nows] = [lastingIn(past), lastingIn(present)];
+  for (const path of olds.has(root) ? ancestorsOf(root) : []) {
+    const old = past.get(path);
+    if (old !== undefined && !present.has(path)) olds.set(path, old);
+  }
+  const ephemerals = new Set([...present.keys()].filter((it) => isEphemeral(present.get(it))));
+  const aboveEphemerals = new Set([...ephemerals].flatMap(ancestorsOf));
+  const added = [...nows.values()].filter(({ path }) => !olds.has(path));
+  const aboveNewer = new Set(deletesNew ? [] : added.flatMap(({ path }) => ancestorsOf(path)));
+  const actions: Action[] = [];
+  const [newer, blockedByEphemerals, blockedByNewer]: [string[], string[], string[]] = [[], [], []];
+  const recreated = new Set<string>();
+  for (const old of parentsFirst([...olds.values()])) {
+    const { path } = old;
+    const now = nows.get(path);
+    if (now === undefined) {
+      if ([path, ...ancestorsOf(path)].some((it) => ephemerals.has(it)))
+        blockedByEphemerals.push(path);
+      else actions.push({ kind: 'create', path, old });
+      continue;
+    }
+    const hasOtherType = !old.ephemeralOwner.equals(now.ephemeralOwner);
+    if (hasOtherType && aboveEphemerals.has(path)) blockedByEphemerals.push(path);
+    else if (hasOtherType && aboveNewer.has(path)) blockedByNewer.push(path);
+    else if (hasOtherType || recreated.has(parentOf(path))) recreated.add(path);
+    if (recreated.has(path)) actions.push({ kind: 'recreate', path, old, now });
+    else if (!isSameData(old.data, now.data) || !isSameAcl(old.acl, now.acl))
+      actions.push({ kind: 'change', path, old, now });
+  }
+  for (const now of parentsFirst(added)) {
+    const { path } = now;
+    if (!deletesNew) newer.push(path);
+    else if (aboveEphemerals.has(path)) blockedByEphemerals.push(path);
+    else actions.push({ kind: 'delete', path, now });
+  }
+  const counters = planCounters(actions, past, present);
+  return { actions, ...counters, newer, blockedByEphemerals, blockedByNewer };
+}
+
+/**
+ * A recreated parent counts from 0 again. Its next sequential children would sort before the
+ * restored ones, and once one had the same name, every later create would fail.
+ */
+function planCounters(
+  actions: readonly Action[],
+  past: Subtree,
+  present: Subtree,
+): Pick<RevertPlan, 'counters' | 'lowCounters'> {
+  const created = new Set(
+    actions.filter(({ kind }) => kind === 'create' || kind === 'recreate').map((it) => it.path),
+  );
+  const byParent = new Map<string, { creates: number; next: number }>();
+  for (const path of created) {
+    const parent = parentOf(path);
+    const { creates, next } = byParent.get(parent) ?? { creates: 0, next: 0 };
+    const number = Number(/\d{10}$/.exec(path)?.[0]);
+    // Other names end in ten digits too, such as a time.
+    const isSequential = number < (past.get(parent)?.cversion ?? 0);
+    byParent.set(parent, {
+      creates: creates + 1,
+      next: Math.max(next, isSequential ? number + 1 : 0),
+    });
+  }
+  const [counters, lowCounters]: [Counter[], Counter[]] = [[], []];
+  let total = 0;
+  for (const [path, { creates, next }] of byParent) {
+    const cversion = created.has(path) ? 0 : (present.get(path)?.cversion ?? 0);
+    const shortfall = next - cversion - creates;
+    if (shortfall <= 0) continue;
+    const isAffordable = total + shortfall <= SKIPPED_NUMBERS_MAX;
+    if (isAffordable) total += shortfall;
+    (isAffordable ? counters : lowCounters).push({ path, shortfall });
+  }
+  return { counters, lowCounters };
+}
+
+function ancestorsOf(path: string): string[] {
+  const ancestors: string[] = [];
+  for (let at = path; at !== '/'; at = parentOf(at)) ancestors.push(parentOf(at));
+  return ancestors;
+}
+
+/** A parent is never younger than its child, and has the shorter path. */
+function parentsFirst(znodes: readonly ZnodeRecord[]): ZnodeRecord[] {
+  return znodes.toSorted((a, b) => a.czxid - b.czxid || a.path.length - b.path.length);
+}

@@ -1,0 +1,81 @@
+/** The preview of `picket revert`, and its report of what it skipped. */
+import { isSameAcl, isSameData } from '../../../storage/history/subtree.ts';
+import { formatTable } from '../common/table-lines.ts';
+import { countZnodes, formatAcl, formatContent, formatType, formatValue } from './history-text.ts';
+import type { Action, RevertPlan } from './revert-plan.ts';
+import type { SkipReason } from './revert-writer.ts';
+
+const ACTIONS_SHOWN_MAX = 20;
+const PATHS_SHOWN_MAX = 3;
+const KINDS = ['create', 'change', 'recreate', 'delete'] as const;
+
+export function describeActions({ actions }: RevertPlan, showsAll: boolean): string[] {
+  const shown = showsAll ? actions : actions.slice(0, ACTIONS_SHOWN_MAX);
+  const hidden = actions.length - shown.length;
+  const counts = KINDS.flatMap((kind) => {
+    const count = actions.filter((it) => it.kind === kind).length;
+    return count === 0 ? [] : `${countZnodes(count)} to ${kind}`;
+  });
+  return [
+    ...formatTable(shown.map((it) => [it.kind, it.path, describeAction(it)])),
+    ...(hidden > 0 ? [`  … and ${hidden} more, which --dry-run lists`] : []),
+    '',
+    `${counts.join(', ')}.`,
+  ];
+}
+
+/** What stays different, and the side effects. */
+export function describeLimits(plan: RevertPlan): string[] {
+  const note = (paths: readonly string[], text: string): string[] =>
+    paths.length === 0 ? [] : [`${text}: ${listPaths(paths)}`];
+  const pathsOf = (items: readonly { path: string }[]): string[] => items.map((it) => it.path);
+  return [
+    ...note(plan.newer, 'Created since, and kept without --delete-new'),
+    ...note(plan.blockedByNewer, 'The type cannot be restored without --delete-new'),
+    ...note(plan.blockedByEphemerals, 'Not restored in full, as an ephemeral znode is in the way'),
+    ...note(
+      pathsOf(plan.counters),
+      'A placeholder child is created and deleted until the sequence counter is high enough again',
+    ),
+    ...note(
+      pathsOf(plan.lowCounters),
+      'WARNING: the sequence counter is too far behind to advance. New sequential children will ' +
+        'sort before the restored ones, and fail once they reach the name of one',
+    ),
+  ];
+}
+
+const SKIP_TEXTS: Readonly<Record<SkipReason, string>> = {
+  changed: 'changed after the preview',
+  denied: 'an ACL does not allow this login to restore',
+  invalidAcl: 'had an ACL that the server no longer accepts',
+};
+
+export function describeSkipped(skipped: ReadonlyMap<string, SkipReason>): string[] {
+  return Object.entries(SKIP_TEXTS).flatMap(([reason, text]) => {
+    const paths = [...skipped.keys()].filter((it) => skipped.get(it) === reason);
+    if (paths.length === 0) return [];
+    return `skipped ${countZnodes(paths.length)} that ${text}: ${listPaths(paths)}`;
+  });
+}
+
+function listPaths(paths: readonly string[]): string {
+  const hidden = paths.length - PATHS_SHOWN_MAX;
+  return paths.slice(0, PATHS_SHOWN_MAX).join(', ') + (hidden > 0 ? ` and ${hidden} more` : '');
+}
+
+function describeAction(action: Action): string {
+  if (action.kind === 'create' || action.kind === 'delete') {
+    const { data, acl, ephemeralOwner } = action.kind === 'create' ? action.old : action.now;
+    return formatContent(data, acl, ephemeralOwner);
+  }
+  const { old, now } = action;
+  const [oldType, nowType] = [formatType(old.ephemeralOwner), formatType(now.ephemeralOwner)];
+  return [
+    isSameData(old.data, now.data) ? [] : `${formatValue(now.data)} -> ${formatValue(old.data)}`,
+    oldType === nowType ? [] : `${nowType} -> ${oldType}`,
+    isSameAcl(old.acl, now.acl) ? [] : `${formatAcl(now.acl)} -> ${formatAcl(old.acl)}`,
+  ]
+    .flat()
+    .join(', ');
+}
