@@ -151,10 +151,37 @@ test('an interrupted write is reported as torn, and corrupt flushed data as dama
   assert.doesNotMatch(dump.output, /the last/);
 });
 
+test('a backup is read under any name', async () => {
+  await home.serve();
+  await client.connect();
+  await client.create('/a', 'the value');
+  let file = path.join(home.dir, 'tree.backup');
+  const backup = await runPicket([
+    'backup',
+    file,
+    '--config',
+    home.configFile,
+    '--allow-same-disk',
+  ]);
+  assert.equal(backup.code, ExitCode.ok, backup.output);
+  for (const name of ['tree.backup', 'copy', 'decompressed.gz']) {
+    fs.renameSync(file, path.join(home.dir, name));
+    file = path.join(home.dir, name);
+    const dump = await runPicket(['log', 'dump', file]);
+    assert.match(dump.stdout, /\/a\b.* data="the value"/, dump.output);
+    const { code, state } = await verify(file);
+    assert.deepEqual([dump.code, code, state], [ExitCode.ok, ExitCode.ok, 'whole']);
+  }
+  flipByte(file, fs.readFileSync(file).indexOf('the value'));
+  const { code, state } = await verify(file);
+  assert.deepEqual([code, state], [ExitCode.journalDamaged, 'damaged']);
+  assert.equal((await runPicket(['log', 'dump', file])).code, ExitCode.journalDamaged);
+});
+
 test('an invalid target is rejected with a hint', async () => {
   for (const [target, message] of [
     [path.join(home.dir, 'none'), /none does not exist. Specify a server's dataDir/],
-    [import.meta.filename, /is not a Picket or ZooKeeper file name/],
+    [import.meta.filename, /is not a Picket or ZooKeeper file name, nor a backup/],
     [home.configFile, /data.journal does not exist/],
     [home.dir, /journal does not exist. Specify the server's dataDir, and add --log-dir/],
   ] as const) {

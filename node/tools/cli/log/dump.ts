@@ -2,13 +2,15 @@
  * `picket log` inspects a server's files. It never locks or writes a file, because the server may
  * be running.
  *
- * `picket log dump` prints every record of a journal, a snapshot or a ZooKeeper file, in order. A
- * record that a running server is still writing may be incomplete.
+ * `picket log dump` prints every record of a journal, a snapshot, a backup or a ZooKeeper file, in
+ * order. A record that a running server is still writing may be incomplete.
  */
 import path from 'node:path';
+import type { SnapshotParts } from '../../../common/jute/snapshot-body.ts';
 import type { SessionId } from '../../../core/session-id.ts';
 import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
 import { formatZxid } from '../../../core/zxid.ts';
+import { isBackupFile } from '../../../storage/apache/backup-file.ts';
 import { isApacheLog, isApacheSnapshot } from '../../../storage/apache/files.ts';
 import { ApacheLogReader } from '../../../storage/apache/log-file.ts';
 import { readApacheSnapshot } from '../../../storage/apache/snapshot-file.ts';
@@ -39,18 +41,25 @@ export type Emit = (location: string, fields: DumpFields) => void;
 export async function dumpFile(file: string, emit: Emit): Promise<void> {
   const name = path.basename(file);
   const zxid = snapshotZxid(name);
-  if (segmentSeq(name) !== null) {
+  if (segmentSeq(name) !== null)
     dumpRecords(openSegment(file, new OsDisk().readFileSync(file)), null, emit);
-  }
-  if (zxid !== null)
+  else if (zxid !== null)
     loadSnapshot(new OsDisk(), path.dirname(file), zxid, createDumpSink(name, emit));
-  if (isApacheLog(name)) dumpApacheLog(file, emit);
-  if (isApacheSnapshot(name)) await readApacheSnapshot(file, createDumpSink(name, emit));
+  else if (isApacheLog(name)) dumpApacheLog(file, emit);
+  else await readSnapshotOrBackup(file, createDumpSink(name, emit));
 }
 
-export function isDumpable(name: string): boolean {
+/** A server's files are known by name, even if damaged. A backup can have any name. */
+export function isDumpable(file: string): boolean {
+  const name = path.basename(file);
   const isPicketFile = segmentSeq(name) !== null || snapshotZxid(name) !== null;
-  return isPicketFile || isApacheLog(name) || isApacheSnapshot(name);
+  return isPicketFile || isApacheLog(name) || isApacheSnapshot(name) || isBackupFile(file);
+}
+
+/** Both have the same format, but only a snapshot's extension names its compression. */
+export async function readSnapshotOrBackup(file: string, sink: SnapshotParts): Promise<void> {
+  const compression = isApacheSnapshot(path.basename(file)) ? 'byExtension' : 'none';
+  await readApacheSnapshot(file, sink, undefined, compression);
 }
 
 /** Dumps the segments in order. Segments that are purged meanwhile are listed as purged. */

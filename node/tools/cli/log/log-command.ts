@@ -163,14 +163,15 @@ function isConfig(target: string, { config }: LogOptions): boolean {
 function isFile(target: string): boolean {
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, TARGET_REMEDY);
-  if (stat.isFile() && !isDumpable(path.basename(target))) {
-    throw new NotPicketDataError(`${target} is not a Picket or ZooKeeper file name`, TARGET_REMEDY);
+  if (stat.isFile() && !isDumpable(target)) {
+    const problem = `${target} is not a Picket or ZooKeeper file name, nor a backup`;
+    throw new NotPicketDataError(problem, TARGET_REMEDY);
   }
   return stat.isFile();
 }
 
 const TARGET_REMEDY =
-  "Specify a server's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
+  "Specify a server's dataDir, a backup, or a *.seg, *.snap, log.* or snapshot.* file";
 
 function resolveDirectories(target: string, options: LogOptions): DataDirs {
   const configured = isConfig(target, options) ? readConfiguredDirectories(target) : undefined;

@@ -10,9 +10,8 @@ import { decodeTxnHeader } from '../../../common/jute/txns.ts';
 import { parseVoterList } from '../../../core/zab/voter-list.ts';
 import { formatZxid, type Zxid } from '../../../core/zxid.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from '../../../storage/apache/errors.ts';
-import { isApacheLog, isApacheSnapshot } from '../../../storage/apache/files.ts';
+import { isApacheLog } from '../../../storage/apache/files.ts';
 import { ApacheLogReader } from '../../../storage/apache/log-file.ts';
-import { readApacheSnapshot } from '../../../storage/apache/snapshot-file.ts';
 import { checkJournalNotLost } from '../../../storage/log/data-dir.ts';
 import {
   JournalDamagedError,
@@ -49,6 +48,7 @@ import { readRepairFence } from '../../../storage/log/repair-fence.ts';
 import { snapshotZxid } from '../../../storage/log/snapshots/snapshot-format.ts';
 import { verifySnapshot } from '../../../storage/log/snapshots/snapshot-reader.ts';
 import { readVoters } from '../../../storage/replica/voters-file.ts';
+import { readSnapshotOrBackup } from './dump.ts';
 import type { DumpFields } from './fields.ts';
 
 export type FileState = 'whole' | 'torn' | 'damaged';
@@ -129,20 +129,20 @@ export function withSmallFiles(report: DataReport, dataDir: string): DataReport 
   return { files, state: 'damaged', canStart: false, problem: report.problem ?? damaged.problem };
 }
 
-/** Verifies a file whose name `isDumpable` accepts. */
+/** Verifies a file that `isDumpable` accepts. */
 export async function verifyFile(file: string): Promise<FileReport> {
   const name = path.basename(file);
   const zxid = snapshotZxid(name);
   if (zxid !== null) return verifySnapshotFile(file, zxid);
   if (isApacheLog(name)) return catchDamage(file, () => verifyApacheLog(file));
-  if (!isApacheSnapshot(name)) {
+  if (segmentSeq(name) !== null) {
     return catchDamage(file, () => verifySegment(openSegment(file, disk.readFileSync(file)), null));
   }
   let znodes = 0;
   let sessions = 0;
   const sink = { addSession: () => (sessions += 1), addNode: () => (znodes += 1) };
   try {
-    await readApacheSnapshot(file, sink);
+    await readSnapshotOrBackup(file, sink);
   } catch (error) {
     return toDamageReport(file, error);
   }

@@ -9,7 +9,7 @@ import type { LogOptions } from '../log/log-command.ts';
 import type { ExportOptions } from './export-command.ts';
 import type { ImportOptions } from './import-command.ts';
 
-const TARGET_HELP = 'a zoo.cfg, a Picket dataDir, or a single Picket or ZooKeeper data file';
+const TARGET_HELP = 'a zoo.cfg, a Picket dataDir, a backup, or one Picket or ZooKeeper data file';
 
 export function addStorageCommands(
   program: Command,
