@@ -7,6 +7,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { CreateMode } from '../../../node/core/request/requests.ts';
 import { LocalLink } from '../../../node/server/net/local/local-link.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { SERVER_SOCKET } from '../../../node/storage/log/layout.ts';
@@ -274,6 +275,37 @@ describe('picket backup and restore', () => {
     assert.deepEqual([code, listed], [0, [first.file, good.file]], output);
     const args = ['restore', damaged.file, '--config', configOf(1), '--yes'];
     await assertFails(ExitCode.journalDamaged, /is damaged/, args);
+  });
+
+  it('also lists the last backup before most znodes were lost', async () => {
+    const nights = path.join(home.dir, 'nights');
+    fs.mkdirSync(nights);
+    const show = async () => {
+      const { code, stdout, stderr } = await runPicket(['restore', nights, '--dry-run']);
+      assert.equal(code, 0, stderr);
+      return { listed: stdout.match(/(?<=^backup +)\S.*/gm), stderr };
+    };
+    const paths = Array.from({ length: 100 }, (_, i) => `/setting-${i}`);
+    const remove = (some: string[]) =>
+      withClient((client) => Promise.all(some.map((it) => client.delete(it))));
+
+    await withClient(async (client) => {
+      await Promise.all(paths.map((it) => client.create(it, '')));
+      const flags = CreateMode.ephemeralSequential;
+      await Promise.all(Array.from({ length: 200 }, () => client.create('/lock-', '', { flags })));
+      await backUp(nights);
+    });
+    await remove(paths.splice(0, 10));
+    const full = await backUp(nights);
+    assert.deepEqual(await show(), { listed: [full.file], stderr: '' }, 'ordinary changes');
+
+    await remove(paths);
+    await backUp(nights);
+    const newest = await backUp(nights);
+    const { listed, stderr } = await show();
+    assert.deepEqual(listed, [newest.file, full.file]);
+    assert.match(stderr, /^warning: .* from 91 to 1 .*\n$/);
+    assert.ok(stderr.endsWith(`picket revert PATH --backup ${full.file}\n`), stderr);
   });
 
   it('stops reporting the backup time when its file is deleted', async () => {

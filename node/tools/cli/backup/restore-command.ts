@@ -17,6 +17,7 @@ import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { printableLines } from '../../../core/printable.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
+import { ownerKind } from '../../../core/tree/owner.ts';
 import { CONFIG_PATH } from '../../../core/tree/special-znodes.ts';
 import { isEnsembleIdText } from '../../../core/zab/identity.ts';
 import { skipEpochs } from '../../../core/zab/leader/epoch-choice.ts';
@@ -80,6 +81,15 @@ export interface RestoreOptions extends ManagedOptions {
   readonly yes: boolean;
 }
 
+interface VerifiedBackup {
+  readonly file: string;
+  readonly backup: BackupSummary;
+  readonly members: readonly ServerSpec[];
+  readonly isEmpty: boolean;
+  /** Znodes outside /zookeeper, except ephemeral ones, which vanish without anyone's mistake. */
+  readonly persistentZnodes: number;
+}
+
 const NAME_A_BACKUP = `Name a backup file. To convert ZooKeeper's data, use ${picket('import')}`;
 
 const ELSEWHERE = 'restore into an empty dataDir and dataLogDir; fencing tokens then start lower';
@@ -100,7 +110,9 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
       // lost its data and started with an empty tree.
       throw invocationError(`${source} is a directory`, 'Name one backup, the same on every board');
     }
-    const { backup, members } = await verifyAndShow(source, progress);
+    const verified = await verify(source, progress);
+    show(verified);
+    const { backup, members } = verified;
     requireEpochsLeft(skipEpochs(backup.epoch), 'this backup');
     if (options.dryRun) return ExitCode.ok;
     const edit = options.forgetMembers ? planWithoutMembers(options.config) : undefined;
@@ -281,25 +293,28 @@ function requireReadable(file: string): void {
   }
 }
 
-async function verifyAndShow(
-  file: string,
-  progress: Progress,
-): Promise<{ backup: BackupSummary; members: readonly ServerSpec[] }> {
+async function verify(file: string, progress: Progress): Promise<VerifiedBackup> {
   requireReadable(file);
   if (!isBackup(file)) throw invocationError(`${file} is not a backup`, NAME_A_BACKUP);
   if (isInDataDirectory(file))
     throw invocationError(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
   let text = '';
   let isEmpty = true;
+  let persistentZnodes = 0;
   const onProgress = (fraction: number): void => progress.show('verifying', fraction);
   const backup = await verifyBackup(file, onProgress, (node) => {
     if (node.path === CONFIG_PATH) text = Buffer.from(node.data ?? []).toString();
-    isEmpty &&= /^\/?$|^\/zookeeper(\/|$)/.test(node.path);
-  });
-  progress.clear();
+    if (/^\/?$|^\/zookeeper(\/|$)/.test(node.path)) return;
+    isEmpty = false;
+    if (ownerKind(node.ephemeralOwner) !== 'session') persistentZnodes += 1;
+  }).finally(() => progress.clear());
+  const members = parseConfiguration(text)?.servers ?? [];
+  return { file, backup, members, isEmpty, persistentZnodes };
+}
+
+function show({ file, backup, isEmpty }: VerifiedBackup): void {
   process.stdout.write(describeBackup(file, backup));
   if (isEmpty) warn(`${file} is empty: it has no znodes outside /zookeeper`);
-  return { backup, members: parseConfiguration(text)?.servers ?? [] };
 }
 
 function isBackup(file: string): boolean {
@@ -312,14 +327,21 @@ function isBackup(file: string): boolean {
   }
 }
 
+/**
+ * Shows each ensemble's last backup, and the last one before it lost more than half of its znodes.
+ * That reads all of them: the loss may be days old, and a file's size does not reveal it.
+ */
 async function showLastBackups(directory: string, progress: Progress): Promise<void> {
-  const shownIds = new Set<string | null>();
+  const lastShown = new Map<string | null, VerifiedBackup>();
   for (const { name, ensembleId } of listBackups(fs.readdirSync(directory))) {
-    if (shownIds.has(ensembleId)) continue;
     try {
-      await verifyAndShow(path.join(directory, name), progress);
+      const verified = await verify(path.join(directory, name), progress);
+      const later = lastShown.get(ensembleId);
+      if (later !== undefined && verified.persistentZnodes <= 2 * later.persistentZnodes) continue;
+      show(verified);
+      if (later !== undefined) warn(describeLoss(verified, later));
       print('');
-      shownIds.add(ensembleId);
+      lastShown.set(ensembleId, verified);
     } catch (error) {
       const isDenied = error instanceof CommandError && error.exitCode === ExitCode.denied;
       const isKnown = error instanceof StorageError || error instanceof CommandError;
@@ -327,8 +349,16 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
       warn(error.problem);
     }
   }
-  if (shownIds.size > 0) return;
+  if (lastShown.size > 0) return;
   throw invocationError(`${directory} has no intact backup named picket-*.backup`, NAME_A_BACKUP);
+}
+
+function describeLoss(earlier: VerifiedBackup, later: VerifiedBackup): string {
+  return (
+    `the number of persistent znodes fell from ${earlier.persistentZnodes} to ` +
+    `${later.persistentZnodes} after this backup. If that was a mistake, bring a subtree back ` +
+    `while the ensemble serves: ${picket('revert PATH --backup')} ${shellQuote(earlier.file)}`
+  );
 }
 
 /** On a new disk, --sid stands in for the missing `myid`. `planned` stands in for zoo.cfg. */
