@@ -13,7 +13,8 @@ import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
 import { SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { killAll } from '../../helpers/system/processes.ts';
+import { readPage } from '../../helpers/repository/pages.ts';
+import { killAll, until } from '../../helpers/system/processes.ts';
 
 const hasScript = /util-linux/.test(`${spawnSync('script', ['--version']).stdout}`);
 
@@ -50,6 +51,23 @@ describe('znode commands for scripts', { concurrency: 3, timeout: 600_000 }, () 
   it('set stores values that are empty or look like options', async () => {
     await prints(`picket set /dash/a -- --json; echo x | picket set /dash/b ''`, '');
     await prints('picket set /dash/c -- -; picket ls --data /dash', 'a\t--json\nb\t\nc\t-\n');
+  });
+
+  it('set warns if empty input erases data', async () => {
+    await fixture.client.create('/erased', 'fast');
+    await fails('picket set --if-version 7 /erased', 40, /BadVersion/);
+    await fails('picket set /erased $UNSET', 0, /^warning: .* erased the data of \/erased.* ''/);
+    await prints('picket get /erased; picket set /erased; picket set /erased/new', '');
+    await prints(`echo x | picket set /erased; picket set /erased ''; picket get /erased`, '');
+  });
+
+  it('set writes empty input to a znode that it may not read', async () => {
+    const acl = [{ scheme: 'world', id: 'anyone', perms: 'wa' }];
+    await fixture.client.create('/write-only', 'secret', { acl });
+    await fails('picket set /write-only', 0, /^warning: .* erased any data of \/write-only/);
+    await fixture.client.setAcl('/write-only', [{ scheme: 'world', id: 'anyone', perms: 'r' }]);
+    await prints('picket get /write-only', '');
+    await fails('picket set /write-only', 41, /NoAuth/);
   });
 
   it('no command stores or passes on other bytes than it was given', async () => {
@@ -192,6 +210,20 @@ describe('znode commands for scripts', { concurrency: 3, timeout: 600_000 }, () 
     await watch.waitFor(/"\/tree\/a\/b","data":"new"/);
     await fixture.client.delete('/tree/a/b');
     await watch.waitFor(/^\{"state":"absent","path":"\/tree\/a\/b"\}$/m);
+  });
+
+  it("the manual's watch command keeps the last good value", async (t) => {
+    const { text } = readPage('docs/use/shell-scripts.md#watching-for-changes');
+    const [, script] = /watch \/config\/mode -- sh -c '([^']+)'/.exec(text) ?? assert.fail();
+    const saved = path.join(fixture.dir, 'mode.conf');
+    await fixture.client.create('/mode', 'dya');
+    const watch = fixture.start(t, 'watch /mode', script);
+    await watch.waitFor(/ignoring.*dya/);
+    await fixture.client.set('/mode', 'day');
+    await until('the file', 60_000, () => fs.existsSync(saved));
+    await fixture.client.set('/mode', 'nihgt');
+    await watch.waitFor(/ignoring.*nihgt/);
+    assert.equal(fs.readFileSync(saved, 'utf8'), 'day\n');
   });
 
   it('watch runs a command for each state, one at a time, even after a failure', async (t) => {

@@ -11,7 +11,7 @@ import { errorMessage } from '../../../core/system-error.ts';
 import { childPath, nameOf } from '../../../core/tree/path.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { notify } from '../../management/command/report.ts';
+import { notify, warn } from '../../management/command/report.ts';
 import { runClientCommand, toClientFailure } from '../../management/connection/failure.ts';
 import { type SessionOptions, withSession } from '../../management/connection/session.ts';
 import { printData, printJson, printRows, textOf, znodeJson } from './output.ts';
@@ -59,7 +59,14 @@ export function runSet(
     }
     const data = value === undefined ? await readInput() : Buffer.from(value);
     return await withSession('set', path, options, async (client) => {
+      // An unset shell variable omits the value, and cron and systemd supply an empty input.
+      const isInputEmpty = value === undefined && data.length === 0;
+      const erased = isInputEmpty ? await describeData(client, path) : null;
       const stat = await client.node(path, bytes).set(data, { version: options.ifVersion });
+      if (erased !== null) {
+        const remedy = "Give a value, or '' to empty it without this warning";
+        warn(`standard input was empty, so picket set erased ${erased}. ${remedy}`);
+      }
       if (options.json) await printJson({ path, stat });
     });
   });
@@ -103,6 +110,17 @@ function noNodeError(path: string, { server }: SessionOptions): PicketError {
   const chroot = server === undefined ? '' : parseConnectString(server).chroot;
   const detail = path === '/' ? describeMissingChroot(chroot) : 'the znode does not exist';
   return new PicketError('NoNode', { path, detail });
+}
+
+/** Null if the znode has no data. A caller who may not read it may still be allowed to write. */
+async function describeData(client: Client, path: string): Promise<string | null> {
+  try {
+    const stat = await client.stat(path, { sync: true });
+    return stat === null || stat.dataLength === 0 ? null : `the data of ${path}`;
+  } catch (error) {
+    if (!isError(error)) throw error;
+    return `any data of ${path}`;
+  }
 }
 
 async function readInput(): Promise<Buffer> {
