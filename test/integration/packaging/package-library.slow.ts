@@ -183,6 +183,25 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     });
   }
 
+  test("the guide's watch loop keeps the last good value", async (t) => {
+    const page = readPage('docs/use/library.md#configuration');
+    const [block, printed] = programsOf(page, 'js')[0] ?? assert.fail();
+    const zk = await connect(ensemble.connectString);
+    t.after(() => zk.close());
+    const setting = zk.node('/settings/speed');
+    await setting.set('1,5');
+    const program = node(save(block, 'mjs'));
+    t.after(() => program.stop());
+    await program.waitFor(/^keeping speed 1: .*\n/m);
+    for (const value of ['2', '"fast"', '3', 'fast', '', '4']) {
+      await setting.set(value);
+      await program.waitFor(/^\d$/.test(value) ? /^speed \d\n/m : /^keeping speed [23]: .*\n/m);
+    }
+    assert.match(program.output, patternOf(printed?.text ?? 'no output'));
+    await zk.delete(setting.path);
+    await program.waitFor(/^speed 4\n/m);
+  });
+
   test("runs the manual's MQTT subscriber, and one in CommonJS that throws", async (t) => {
     const zk = await connect(ensemble.connectString);
     t.after(() => zk.close());

@@ -10,9 +10,11 @@ import type { Lock as ShownLock } from '../../../node/server/admin/web-ui/api-ty
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';
 import { WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';
+import { KAZOO_ENV } from '../../helpers/apache/versions.ts';
 import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
 import { CURATOR_CLASS_PATH, PYTHON } from '../../helpers/interop/software.ts';
 import { patternOf, programsOf, readPage } from '../../helpers/repository/pages.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { startCurator } from './curator.ts';
@@ -228,7 +230,8 @@ interopTest(
 
     await t.test('the kazoo page runs as printed', async () => {
       assert.equal(programs.length, 3);
-      for (const [{ text }, printed] of programs) {
+      for (const [{ text, note }, printed] of programs) {
+        if (note.startsWith('not run')) continue;
         assert.match(await python(text).awaitSuccess(), patternOf(printed?.text ?? 'no output'));
       }
     });
@@ -276,3 +279,27 @@ interopTest(
   },
   600_000,
 );
+
+interopTest("the manual's kazoo watch keeps the last good value", ['kazoo'], async (t) => {
+  const page = readPage('docs/use/clients.md#watching-a-setting');
+  const [{ text }, printed] = programsOf(page, 'python')[0] ?? assert.fail();
+  const ensemble = await PicketEnsemble.start(1);
+  t.after(() => ensemble.stop());
+  const zk = await connect(ensemble.connectString);
+  const setting = zk.node('/settings/speed');
+  try {
+    await setting.set('1,5');
+    const source = text.replace('127.0.0.1:2181', ensemble.connectString);
+    const program = new Program(PYTHON, ['-uc', source], { env: KAZOO_ENV });
+    await program.waitFor(/keeping speed 1: .*1,5.*\n/);
+    for (const value of ['2', 'fast', '3', '']) {
+      await setting.set(value);
+      await program.waitFor(/speed [23].*\n/);
+    }
+    assert.match(program.output, patternOf(printed?.text ?? 'no output'));
+    await zk.delete(setting.path);
+    await program.waitFor(/keeping speed 3: None/);
+  } finally {
+    await zk.close();
+  }
+});
