@@ -119,10 +119,8 @@ function createOp({ path, data, acl, ephemeralOwner: owner }: ZnodeRecord): Mult
 /** Each pair is atomic, so no client ever lists the placeholder. */
 function skipNumbers({ path: parent, shortfall }: Counter, own: Acl): WriteStep[] {
   const path = childPath(parent, PLACEHOLDER_NAME);
-  // Ephemeral, so that it does not count as the subtree's last change.
-  const options = { acl: [own], flags: CreateMode.ephemeral };
   const ops = [
-    createRequest(OpCode.create, path, null, options),
+    createRequest(OpCode.create, path, null, { acl: [own] }),
     { type: OpCode.delete, path, version: -1 },
   ];
   return Array(shortfall).fill({ path, ops });
