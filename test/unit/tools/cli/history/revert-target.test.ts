@@ -1,0 +1,140 @@
+/** To which state `picket revert` goes back. */
+import assert from 'node:assert/strict';
+import process from 'node:process';
+import { describe, it } from 'node:test';
+import { OpCode } from '../../../../../node/core/request/op-code.ts';
+import { NO_SESSION } from '../../../../../node/core/session-id.ts';
+import { findTarget } from '../../../../../node/tools/cli/history/revert-target.ts';
+import { formatLocalTime, parseWhen, type When } from '../../../../../node/tools/cli/history/when.ts';
+import {
+  created,
+  deleted,
+  PastBoard,
+  START_MS,
+  written,
+} from '../../../../helpers/storage/past-board.ts';
+import { OTHER_SESSION } from '../../../../helpers/tree/tree-driver.ts';
+
+process.env['TZ'] = 'Europe/Lisbon';
+
+const MINUTE_MS = 60_000;
+const find = async (board: PastBoard, when?: When) => findTarget(await board.read('/a'), '/a', when);
+const minute = (count: number): When => ({ timeMs: START_MS + count * MINUTE_MS });
+
+async function boardWith(...paths: string[]): Promise<PastBoard> {
+  const board = new PastBoard();
+  for (const path of paths) await board.commit(created(path));
+  return board;
+}
+
+describe('without --to', () => {
+  it("takes one session's consecutive deletes as one change", async () => {
+    const board = await boardWith('/a', '/a/1', '/a/2', '/a/3', '/other');
+    await board.commit(deleted('/a/1'), OTHER_SESSION);
+    const first = await board.commit(deleted('/a/2'));
+    await board.commit(written('/other', 'outside the subtree'), OTHER_SESSION);
+    await board.commit(deleted('/a/3'));
+    await board.commit(created('/a/lock', '', true), OTHER_SESSION);
+    assert.equal((await find(board)).state.zxid, first - 1);
+  });
+
+  it('takes the expiry of a container as a part of the delete of its last child', async () => {
+    const board = await boardWith('/a', '/a/1', '/a/ttl');
+    const expiry = await board.commit({ type: OpCode.deleteContainer, path: '/a/ttl' }, NO_SESSION);
+    assert.equal((await find(board)).state.zxid, expiry - 1);
+    const first = await board.commit(deleted('/a/1'));
+    await board.commit({ type: OpCode.deleteContainer, path: '/a' }, NO_SESSION);
+    assert.equal((await find(board)).state.zxid, first - 1);
+  });
+
+  it('never goes back into a multi', async () => {
+    const board = await boardWith('/a', '/a/1', '/a/2');
+    const multi = await board.commit({ type: OpCode.multi, txns: [written('/a', 'x'), deleted('/a/1')] });
+    assert.equal((await find(board)).state.zxid, multi - 1);
+    await board.commit(deleted('/a/2'));
+    assert.equal((await find(board)).state.zxid, multi);
+  });
+
+  it('takes the newest state that differs, once the change has left the journal', async () => {
+    const board = await boardWith('/a', '/other');
+    await board.keep();
+    const last = await board.commit(written('/a', 'good'));
+    await board.keep();
+    await board.commit(written('/a', 'bad'));
+    await board.commit(created('/a/lock', '', true));
+    await board.keep();
+    await board.commit(deleted('/a/lock'));
+    await board.compact();
+    const { state, notes } = await find(board);
+    assert.equal(state.zxid, last);
+    assert.match(notes.join(), /newest state that differs/);
+  });
+
+  it('refuses if it knows no change', async () => {
+    const board = await boardWith('/other');
+    await assert.rejects(find(board), /no record of \/a/);
+    await board.commit(created('/a'));
+    await board.compact();
+    await assert.rejects(find(board), /knows no change to \/a.*Try another board/);
+  });
+});
+
+describe('with a time', () => {
+  it('is exact within the journal, and names the state that it has before it', async () => {
+    const board = await boardWith('/a');
+    const kept = await board.commit(written('/a', 'minute 1'));
+    await board.keep();
+    await board.commit(written('/a', 'minute 2'));
+    board.miss(written('/a', 'minute 3'));
+    await board.copy();
+    const exact = await board.commit(written('/a', 'minute 4'));
+    await board.commit(written('/a', 'minute 5'));
+    const inJournal = await find(board, minute(4.9));
+    assert.deepEqual([inJournal.state.zxid, inJournal.notes], [exact, []]);
+    const { state, description, notes } = await find(board, minute(2.5));
+    assert.equal(state.zxid, kept);
+    assert.match(description, /zxid 0x100000002 \(2027-01-01 00:01:00\), from a snapshot/);
+    assert.match(notes.join(), /lacks the state of 2027-01-01 00:02:30.*Another board may have/);
+    await assert.rejects(find(board, minute(0.5)), /no state as old as.*before zxid 0x100000002/);
+  });
+
+  it('refuses a time that a clock has passed twice', async () => {
+    const board = await boardWith('/a', '/a/1');
+    board.timeMs = 0;
+    await board.commit(written('/a', 'in 1970'));
+    board.timeMs = START_MS + 10 * MINUTE_MS;
+    const last = await board.commit(written('/a', 'minute 10'));
+    await assert.rejects(find(board, minute(0.5)), /could mean zxid 0x100000001 .* or .*1970/);
+    assert.equal((await find(board, minute(11))).state.zxid, last);
+  });
+});
+
+it('refuses a zxid that has not occurred yet', async () => {
+  const board = await boardWith('/a');
+  await assert.rejects(find(board, { zxid: board.zxid + 1 }), /the last zxid is 0x100000001/);
+});
+
+it('parses zxids, local times and durations', (t) => {
+  const nowMs = Date.UTC(2027, 6, 10, 11);
+  t.mock.timers.enable({ apis: ['Date'], now: nowMs });
+  assert.deepEqual(parseWhen('0x10000000A'), { zxid: 2 ** 32 + 10 });
+  const cases = {
+    '10m': '2027-07-10 11:50:00',
+    '1h30m': '2027-07-10 10:30:00',
+    '1.5d': '2027-07-09 00:00:00',
+    '2w': '2027-06-26 12:00:00',
+    '2027-07-01': '2027-07-01 00:00:00',
+    ' 2027-07-01 8:05 ': '2027-07-01 08:05:00',
+    '2027-07-01T08:05:09.250Z': '2027-07-01 09:05:09',
+    '2027-01-01 08:05 +02:00': '2027-01-01 06:05:00',
+    '11:30': '2027-07-10 11:30:00',
+    '12:30': '2027-07-09 12:30:00',
+  };
+  for (const [text, expected] of Object.entries(cases)) {
+    const when = parseWhen(text);
+    assert.equal('timeMs' in when && formatLocalTime(when.timeMs), expected, text);
+  }
+  const invalid = '|10|-5m|10 m|3y|0x|0xffffffffffffffff|2027-02-30|2027-01-01 25:00|1/2/2027|1e9w';
+  for (const text of [...invalid.split('|'), `${'9'.repeat(20)}w`])
+    assert.throws(() => parseWhen(text), /must be a zxid/, text);
+});
