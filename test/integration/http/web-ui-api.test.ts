@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
-import type { Row } from '../../../node/server/admin/web-ui/api-types.ts';
+import type { Change, Row } from '../../../node/server/admin/web-ui/api-types.ts';
 import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { awaitAdminPort, SUPER_LOGIN, withLogin } from '../../helpers/admin/admin-port.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
@@ -177,8 +177,9 @@ test('a kept delete is restored by its user, even after the history has moved on
   const { below, ephemerals } = await ana.get(`change?id=${grouped.id}&path=/k`);
   assert.deepEqual([below, ephemerals], [2, ['/k/lock']]);
 
-  await client.create('/noise', '');
-  await client.multi(Array.from({ length: 2000 }, () => setData('/noise', '')));
+  // Each of these has its own parent, so that no znode is busy.
+  const noise = (i: number): string => `/noise${Math.floor(i / 40)}${'/x'.repeat(i % 40)}`;
+  await Promise.all(Array.from({ length: 2500 }, (_, i) => client.create(noise(i), '')));
   assert.deepEqual((await ana.get('changes?path=/k')).changes, []);
   const restore = `restore?token=${token}`;
   assert.equal((await new WebUiClient(port, withLogin(SUPER_LOGIN)).put(restore)).status, 404);
@@ -188,6 +189,40 @@ test('a kept delete is restored by its user, even after the history has moved on
   assert.equal((await ana.put(restore)).status, 200);
   assert.deepEqual((await ana.get('subtree?path=/k')).znodes, znodes);
   assert.equal((await ana.put(restore)).status, 404);
+});
+
+test('beside a busy znode, an old change is found, compared and undone', async () => {
+  await client.multi([create('/s'), create('/s/Speed'), setData('/s/Speed', '5')]);
+  await client.multi([create('/s/dir'), create('/s/dir/limit'), create('/s/speed2', 0, ONLY_ANA)]);
+  await client.setData('/s/Speed', '50');
+  await deleteAll('/s/dir');
+  await client.create('/s/sensor', 'first');
+  await client.multi(Array.from({ length: 2500 }, (_, i) => setData('/s/sensor', `${i}`)));
+
+  const { changes, droppedUntilMs } = await anonymous.get('changes?path=/s&text=sPEED');
+  assert.deepEqual(
+    changes.map(({ kind, path }: Change) => `${kind} ${path}`),
+    ['data /s/Speed', 'data /s/Speed', 'created /s/Speed'],
+  );
+  assert.ok(droppedUntilMs >= changes[0].timeMs);
+  const query = `id=${changes[0].id}&path=/s/Speed`;
+  const { before, after } = await ana.get(`change?${query}`);
+  assert.deepEqual([before, after], [{ text: '5' }, { text: '50' }]);
+  await ana.put(`undo?${query}&version=2`);
+  assert.equal(await readText(client, '/s/Speed'), '5');
+
+  const [deleted] = (await ana.get('changes?path=/s&group=true&text=limit')).changes;
+  assert.equal((await ana.get(`change?id=${deleted.id}&path=/s/dir`)).below, 1);
+  assert.match((await ana.get(`changes?path=/&text=${'x'.repeat(201)}`)).error, /text is limited/);
+});
+
+test('a create does not show a later value in place of its dropped one', async () => {
+  await client.multi([create('/f'), create('/f/sensor')]);
+  const query = await newestChangeQuery('/f');
+  assert.equal((await ana.get(`change?${query}`)).isAfterLost, false);
+  await client.multi(Array.from({ length: 2500 }, (_, i) => setData('/f/sensor', `${i}`)));
+  const { after, isAfterLost, isSuperseded } = await ana.get(`change?${query}`);
+  assert.deepEqual([after, isAfterLost, isSuperseded], [null, true, true]);
 });
 
 test('order and values are optional parameters of a listing', async () => {
@@ -280,10 +315,10 @@ test('a delete too large for the undo history is flagged, before and after it ru
   assert.equal((await ana.get('count?path=/many')).isUndoable, false);
   await deleteAll('/many');
   const { below, isPartial } = await ana.get(`change?${await newestChangeQuery('/many')}`);
-  assert.deepEqual([below, isPartial], [1999, true]);
+  assert.ok(isPartial && below >= 999 && below < 2000, `${below} descendants`);
   const undo = `undo?${await newestChangeQuery('/many')}&version=0&below=${below}`;
   await client.create('/meanwhile', '');
-  assert.match((await ana.put(undo)).error, /Nothing was undone.* only 1998/);
+  assert.match((await ana.put(undo)).error, new RegExp(`Nothing was undone.* only ${below - 1}`));
   assert.equal(await client.exists('/many'), null);
 });
 

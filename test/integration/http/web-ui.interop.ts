@@ -18,7 +18,7 @@ import {
 } from '../../helpers/admin/web-ui.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { create } from '../../helpers/tree/tree-driver.ts';
+import { create, setData } from '../../helpers/tree/tree-driver.ts';
 import { BrowserUser, PHONE, proxyTo, serveSite } from './web-ui-user.ts';
 
 let browser: Browser;
@@ -44,6 +44,7 @@ interopTest('the web UI of one server', ['chromium'], async (t) => {
     'a delete that is too large to undo shows a warning before and after',
     testLargeDelete,
   );
+  await t.test('the filter finds an old change beside a busy znode', testBusyHistory);
   await t.test('by keyboard only, through a proxy path', testKeyboard);
   await t.test(
     'behind a proxy that rewrites Host, reads work and a write explains the fix',
@@ -303,6 +304,35 @@ async function testWrongPassword(t: TestContext): Promise<void> {
   await ana.page.goto(base);
   await ana.expectText('You were logged out. Too many failed logins');
   await ana.expectText('Server 1');
+}
+
+async function testBusyHistory(t: TestContext): Promise<void> {
+  await client.multi([create('/plant'), create('/plant/speed'), setData('/plant/speed', 'slow')]);
+  await client.setData('/plant/speed', 'too fast');
+  await client.create('/plant/sensor', '');
+  await client.multi(Array.from({ length: 5000 }, (_, i) => setData('/plant/sensor', `${i}`)));
+  const user = await BrowserUser.open(t, browser, base, PHONE);
+  await user.goTo('happened/plant');
+  await user.expectText(/Changes up to .*\d\d:\d\d:\d\d may be missing/);
+  await user.expectText('sudo picket history /plant -r');
+  await user.expectNoText('/plant/speed');
+  const filter = user.page.getByLabel('Filter by path');
+  await filter.fill('nothing');
+  await user.expectText('No matching changes');
+  await filter.fill('SPEED');
+  await user.expectText('Up to date');
+  await user.page
+    .getByRole('button', { name: /speed.*\d\d:\d\d:\d\d/ })
+    .first()
+    .click();
+  await user.expectText('slow', 'dialog del');
+  await user.expectText('too fast', 'dialog ins');
+  await user.page.keyboard.press('Escape');
+  await client.setData('/plant/speed', 'slow');
+  await user.expectText('Show changes');
+  await filter.fill('');
+  await user.goTo(`happened/${encodeURIComponent('a; b')}`);
+  await user.expectText('sudo picket history PATH -r');
 }
 
 async function testLargeDelete(t: TestContext): Promise<void> {

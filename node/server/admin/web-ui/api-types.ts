@@ -143,6 +143,8 @@ export interface Change {
 export interface Changes {
   readonly changes: readonly Change[];
   readonly hasMore: boolean;
+  /** Changes up to this time may be missing. Null if the server has dropped none. */
+  readonly droppedUntilMs: number | null;
 }
 
 /** The changed value: the ACL for kind `acl`, otherwise the data. */
@@ -154,6 +156,8 @@ export interface ChangeDetail extends Change {
   /** Null if the znode did not or does not exist. */
   readonly before: Values | null;
   readonly after: Values | null;
+  /** The history has dropped the data that the znode was created with, so `after` is null. */
+  readonly isAfterLost: boolean;
   /** The znode's current value. */
   readonly now: Values | null;
   /** Whether a later change has replaced `after`. */

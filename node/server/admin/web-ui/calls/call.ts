@@ -59,6 +59,13 @@ export class ApiCall {
     throw new HttpError(400, 'The parameter version must be the version that was read.');
   }
 
+  get filterText(): string {
+    const { searchCharsMax } = WEB_UI_LIMITS;
+    const text = this.query.get('text') ?? '';
+    if (text.length <= searchCharsMax) return text;
+    throw new HttpError(400, `The parameter text is limited to ${searchCharsMax} characters.`);
+  }
+
   /** Throws if the server is not serving reads. Callers must check ACLs with `access`. */
   get tree(): DataTree {
     this.checkServing();

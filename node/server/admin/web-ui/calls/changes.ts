@@ -33,16 +33,22 @@ interface ChangeContext {
 
 export function getChanges(call: ApiCall): Changes {
   const { tree, ui, access, path } = call;
+  const text = call.filterText.toLowerCase();
   const history = new ChangeHistory(tree, ui.changes);
   const visible = [...withoutSelfRegistrations(history.filterVisible(access, path), path)];
-  const groups = call.flag('group')
+  const all = call.flag('group')
     ? groupRecursiveDeletes(visible)
     : visible.map((change) => ({ change, descendants: [] }));
+  const matches = (change: RecordedChange): boolean => change.path.toLowerCase().includes(text);
+  const groups = all.filter(
+    ({ change, descendants }) => matches(change) || descendants.some(matches),
+  );
   const changes = groups.slice(0, WEB_UI_LIMITS.rowsMax).map(({ change, descendants }) => ({
     ...summarize(change),
     ...(descendants.length === 0 ? {} : { descendants: descendants.length }),
   }));
-  return { changes, hasMore: groups.length > changes.length };
+  const { droppedUntilMs } = ui.changes;
+  return { changes, hasMore: groups.length > changes.length, droppedUntilMs };
 }
 
 export function getChange(call: ApiCall): ChangeDetail {
@@ -63,17 +69,18 @@ export function getChange(call: ApiCall): ChangeDetail {
   };
   const descendants = kind === 'deleted' ? findDeletedDescendants(call, context) : [];
   const ephemerals = descendants.filter(isEphemeral).map(({ path }) => path);
+  const isAfterLost = kind === 'created' && (next ?? node)?.version !== 0;
   return {
     ...summarize(change),
     before: kind === 'created' ? null : valuesBefore(change),
-    after: kind === 'deleted' ? null : valuesBefore(next),
+    after: kind === 'deleted' || isAfterLost ? null : valuesBefore(next),
+    isAfterLost,
     now: node === undefined ? null : valuesBefore(),
-    isSuperseded: kind !== 'deleted' && next !== undefined,
+    isSuperseded: isAfterLost || (kind !== 'deleted' && next !== undefined),
     version: (kind === 'acl' ? node?.aversion : node?.version) ?? 0,
     below: descendants.length - ephemerals.length,
     ephemerals,
-    isPartial:
-      kind === 'deleted' && isNearHistoryStart(call, context.history, descendants.at(-1) ?? change),
+    isPartial: mayLackDescendants(call, [change, ...descendants]),
     obstacle: undoBlocker(call, context),
   };
 }
@@ -176,14 +183,10 @@ function findDeletedDescendants(
   return group?.descendants ?? [];
 }
 
-/** Whether changes from shortly before this one may have been evicted. */
-function isNearHistoryStart(
-  { ui }: ApiCall,
-  history: ChangeHistory,
-  change: RecordedChange,
-): boolean {
-  const oldestMs = history.changes.at(-1)?.timeMs ?? change.timeMs;
-  return ui.changes.hasEvicted && change.timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
+/** Whether deletes that belong to a recursive delete, given newest first, may have been dropped. */
+function mayLackDescendants({ ui }: ApiCall, deletes: readonly RecordedChange[]): boolean {
+  const sinceMs = (deletes.at(-1)?.timeMs ?? 0) - RECURSIVE_DELETE_GAP_MS;
+  return deletes.some((it) => it.hadChildren && ui.changes.lostChildDeleteMs(it.path) >= sinceMs);
 }
 
 function isEphemeral({ owner }: RecordedChange): boolean {

@@ -11,12 +11,12 @@ import { LockQuery } from '../queries/locks.ts';
 import { describeSession, listEphemeralPaths, listSessions } from '../queries/sessions.ts';
 import type { ApiCall } from './call.ts';
 
-const { rowsMax, listedContendersMax, searchCharsMax } = WEB_UI_LIMITS;
+const { rowsMax, listedContendersMax } = WEB_UI_LIMITS;
 
 export function getSessions(call: ApiCall): Promise<Sessions> {
   requireLogin(call);
   const { runtime } = call.ui;
-  const text = filterOf(call);
+  const text = call.filterText;
   const offset = call.query.get('offset') ?? '0';
   if (!/^\d{1,9}$/.test(offset)) {
     throw new HttpError(400, 'The parameter offset must be the number of sessions to skip.');
@@ -48,7 +48,7 @@ export async function getSession(call: ApiCall): Promise<SessionDetail> {
 }
 
 export async function getLocks(call: ApiCall): Promise<Locks> {
-  const text = filterOf(call);
+  const text = call.filterText;
   const candidates = await call.ui.lockFinder.find();
   return await call.scan(candidates.units, () =>
     newLockQuery(call, listedContendersMax).list(candidates, text),
@@ -72,10 +72,4 @@ function newLockQuery({ tree, access, caller, ui }: ApiCall, contendersMax: numb
 
 function requireLogin({ caller }: ApiCall): void {
   if (caller.user === null) throw new HttpError(401, 'Log in to see sessions.');
-}
-
-export function filterOf({ query }: ApiCall): string {
-  const text = query.get('text') ?? '';
-  if (text.length <= searchCharsMax) return text;
-  throw new HttpError(400, `The parameter text is limited to ${searchCharsMax} characters.`);
 }

@@ -12,7 +12,6 @@ import { WEB_UI_LIMITS } from '../limits.ts';
 import { listChildrenPage } from '../queries/children-page.ts';
 import { type Scan, STEP_UNITS } from '../queries/scan.ts';
 import type { ApiCall } from './call.ts';
-import { filterOf } from './clients.ts';
 
 const { rowsMax, serviceZnodesMax, instanceBytesMax } = WEB_UI_LIMITS;
 /** A larger znode is listed without its endpoint. */
@@ -20,7 +19,7 @@ const PARSED_BYTES_MAX = 64 * 1024;
 
 export function getServices(call: ApiCall): Promise<Services> {
   const { path } = call;
-  const text = filterOf(call).toLowerCase();
+  const text = call.filterText.toLowerCase();
   const size = (call.tree.get(path)?.numChildren ?? 0) * STEP_UNITS;
   return call.scan(size, (tree) => listServices(call, tree, path, text));
 }

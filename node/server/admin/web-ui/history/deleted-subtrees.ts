@@ -1,6 +1,6 @@
 /**
  * Copies of the subtrees that were recently deleted through the web UI. On a busy server the change
- * history covers only seconds, which is too short for a person to notice a mistake.
+ * history is complete for only seconds, which is too short for a person to notice a mistake.
  */
 import { randomUUID } from 'node:crypto';
 import type { CreateRequest } from '../../../../core/request/requests.ts';

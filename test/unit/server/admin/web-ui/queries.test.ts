@@ -217,7 +217,7 @@ test('history shows a change iff its path has been readable since just before it
   /** Each change, with the znodes that were restricted at any time since. */
   const model: { path: string; serial: number; restricted: Set<string> }[] = [];
   let visibleCount = 0;
-  while (model.length < 1000) {
+  while (model.length < 2000) {
     const path = random.pick(paths);
     const acl = random.below(5) === 0 ? ONLY_ANA : OPEN_ACL_UNSAFE;
     const restricted = new Set(restrictedNow());
@@ -228,9 +228,11 @@ test('history shows a change iff its path has been readable since just before it
     )
       continue;
     model.unshift({ path, serial: model.length, restricted });
-    const retained = model.slice(0, 30);
-    for (const each of restrictedNow()) for (const change of retained) change.restricted.add(each);
     const history = new ChangeHistory(tree, changeLog);
+    const retained = model.filter((it) =>
+      history.changes.some((held) => held.serial === it.serial),
+    );
+    for (const each of restrictedNow()) for (const change of retained) change.restricted.add(each);
     for (const root of ['/', '/a', '/a/b']) {
       const expected = retained.filter(
         (it) =>

@@ -25,8 +25,8 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const undo = async (): Promise<void> => {
     if (user === null) return promptLogin();
     // The server rejects the undo if its history has fewer than `below` deleted descendants. For a
-    // partial undo, send 0 to disable that check: the remaining deletions are among the oldest
-    // history entries, so any write since the preview could evict one and make the check fail.
+    // partial undo, send 0 to disable that check: the history is already dropping these
+    // deletions, so any write since the preview could evict one and make the check fail.
     const below = change.isPartial ? 0 : change.below;
     await put('undo', { id, path, version, below }).catch((error) => {
       refresh();
@@ -56,7 +56,11 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
           )}
         </span>
       </p>
-      <Diff before={before ?? {}} after={after ?? {}} />
+      {change.isAfterLost ? (
+        <p class="quiet">The znode's first value is no longer in the history.</p>
+      ) : (
+        <Diff before={before ?? {}} after={after ?? {}} />
+      )}
       <p>
         {toSentence(obstacle ?? undoText(change))}{' '}
         {now !== null && <a href={linkTo('tree', path)}>Open the znode</a>}

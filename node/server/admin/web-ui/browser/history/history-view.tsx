@@ -1,14 +1,16 @@
 /** The history view: recent changes to the tree, and recent faults, elections and warnings. */
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
 import type { ChangeKind, Changes } from '../../api-types.ts';
-import { newestChange, useLive } from '../live.ts';
+import { changedPaths, newestChange, useLive } from '../live.ts';
 import { openDialog } from '../parts/dialog.tsx';
-import { type FetchResult, Loaded, useFetch } from '../parts/fetch.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
+import { Filter } from '../parts/filter.tsx';
 import { pluralize } from '../parts/format.ts';
 import { FreshnessIndicator } from '../parts/freshness.tsx';
 import { RowList } from '../parts/row-list.tsx';
-import { Ago } from '../parts/time.tsx';
+import { Ago, dayAndClockTime } from '../parts/time.tsx';
 import { linkTo } from '../route.ts';
 import { ChangeDialog } from './change-dialog.tsx';
 import { EventCards } from './events-card.tsx';
@@ -24,9 +26,14 @@ const CHANGES: Readonly<Record<ChangeKind, Label>> = {
 
 export function HistoryView({ path }: { readonly path: string }): VNode {
   useLive(path);
-  const result = useFetch<Changes>('changes', { path, group: 'true' });
+  const [text, setText] = useState('');
+  const result = useFetch<Changes>('changes', { path, group: 'true', text });
   const newest = newestChange.value;
-  const lacksNewest = result.value?.changes.every(({ id }) => id !== newest) === true;
+  // A filtered list may rightly lack the newest change, so it goes by the paths that have changed.
+  const isStale =
+    text === ''
+      ? newest !== null && result.value?.changes.every(({ id }) => id !== newest) === true
+      : changedPaths.value.some((it) => it.toLowerCase().includes(text.toLowerCase()));
   return (
     <>
       <div class="bar">
@@ -34,18 +41,27 @@ export function HistoryView({ path }: { readonly path: string }): VNode {
           History{path !== '/' && ' of '}
           {path !== '/' && <a href={linkTo('tree', path)}>{printable(path)}</a>}
         </h1>
-        <FreshnessIndicator isStale={newest !== null && lacksNewest} />
+        <FreshnessIndicator isStale={isStale} />
       </div>
       <div class="halves">
-        <ChangesCard result={result} />
+        <section class="card" aria-label="Recent changes">
+          <div class="bar wraps">
+            <h2>Recent changes</h2>
+            <Filter label="Filter by path" value={text} onInput={setText} />
+          </div>
+          <Loaded result={result}>
+            {(value) => <ChangeList {...value} isFiltered={text !== ''} />}
+          </Loaded>
+          <OlderChanges path={path} />
+        </section>
         {path === '/' && <EventCards />}
       </div>
     </>
   );
 }
 
-function ChangesCard({ result }: { readonly result: FetchResult<Changes> }): VNode {
-  const { changes = [], hasMore } = result.value ?? {};
+function ChangeList(props: Changes & { readonly isFiltered: boolean }): VNode {
+  const { changes, hasMore, droppedUntilMs, isFiltered } = props;
   const rows = changes.map(({ id, kind, path, timeMs, descendants }, index) => {
     const [label, tone] = CHANGES[kind];
     const open = (): void => openDialog(`${label}: ${path}`, <ChangeDialog id={id} path={path} />);
@@ -60,28 +76,44 @@ function ChangesCard({ result }: { readonly result: FetchResult<Changes> }): VNo
             )}
           </span>
           <span class="quiet age">
-            <Ago timeMs={timeMs} />
+            {dayAndClockTime(timeMs)} · <Ago timeMs={timeMs} />
           </span>
         </button>
       </li>
     );
   });
   return (
-    <section class="card" aria-label="Recent changes">
-      <h2>Recent changes</h2>
-      <Loaded result={result}>
-        {() =>
-          rows.length === 0 ? (
-            <p class="empty">No recent changes that you have permission to see.</p>
-          ) : (
-            <>
-              <p class="quiet">Select a change to view or undo it.</p>
-              <RowList>{rows}</RowList>
-            </>
-          )
-        }
-      </Loaded>
-      {hasMore && <p class="quiet">For older changes, open a znode and select History.</p>}
-    </section>
+    <>
+      {rows.length === 0 ? (
+        <p class="empty">
+          No {isFiltered ? 'matching' : 'recent'} changes that you have permission to see.
+        </p>
+      ) : (
+        <>
+          <p class="quiet">
+            {hasMore && `These are the newest ${rows.length}; the filter also finds older ones. `}
+            Select a change to view or undo it.
+          </p>
+          <RowList>{rows}</RowList>
+        </>
+      )}
+      {droppedUntilMs !== null && (
+        <p class="note">
+          Changes up to {dayAndClockTime(droppedUntilMs)} may be missing. Busy znodes lose theirs
+          first.
+        </p>
+      )}
+    </>
+  );
+}
+
+function OlderChanges({ path }: { readonly path: string }): VNode {
+  // Anyone can name a znode, so only a harmless path goes into a command that is pasted into sudo.
+  const command = `sudo picket history ${/^[\w/.-]+$/.test(path) ? path : 'PATH'} -r`;
+  return (
+    <p class="quiet">
+      A restart empties this list. For older changes, run <code class="command">{command}</code> on
+      a board. Undo one with <code class="command">sudo picket revert PATH --to WHEN</code>.
+    </p>
   );
 }

@@ -25,6 +25,16 @@ export function clockTime(timeMs: number, hasSeconds = true): string {
   return clockFormat.format(timeMs).slice(0, hasSeconds ? 8 : 5);
 }
 
+let dayFormat: Intl.DateTimeFormat | undefined;
+
+/** Like `clockTime`, with the date unless that is today's on the server. */
+export function dayAndClockTime(timeMs: number): string {
+  const today = new Date(boards.value?.timeMs ?? Date.now()).toDateString();
+  if (new Date(timeMs).toDateString() === today) return clockTime(timeMs);
+  dayFormat ??= new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });
+  return `${dayFormat.format(timeMs)} ${clockTime(timeMs)}`;
+}
+
 let format: Intl.DateTimeFormat | undefined;
 
 function localTime(timeMs: number): string {
