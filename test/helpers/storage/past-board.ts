@@ -25,7 +25,7 @@ import { tempDir } from '../system/temp-dir.ts';
 import { bytes, SESSION } from '../tree/tree-driver.ts';
 
 export const ENSEMBLE_ID = 'a'.repeat(16);
-export const START_MS = Date.UTC(2027, 0, 1);
+export const START_MS = Date.UTC(2025, 0, 1);
 
 export function created(path: string, text = '', ephemeral = false): SingleTxn {
   const acl = OPEN_ACL_UNSAFE;

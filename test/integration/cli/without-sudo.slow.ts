@@ -35,6 +35,8 @@ describe('without sudo', { skip, concurrency: 2 }, () => {
   const lines = [
     ...commands.split(',').map((command) => `${command} --config FILE`),
     'restart --config FILE --wait 1s',
+    'history /a --config FILE',
+    'revert /a --config FILE',
     'log verify DATA',
     'export DATA --to DATA2',
   ];

@@ -306,6 +306,8 @@ describe('picket backup and restore', () => {
     assert.deepEqual(listed, [newest.file, full.file]);
     assert.match(stderr, /^warning: .* from 91 to 1 .*\n$/);
     assert.ok(stderr.endsWith(`picket revert PATH --backup ${full.file}\n`), stderr);
+    const revert = ['revert', '/setting-99', '--backup', full.file, '--config', configOf(1)];
+    assert.match((await runPicket([...revert, '--yes'])).output, /^Reverted 1 znode\.$/m);
   });
 
   it('stops reporting the backup time when its file is deleted', async () => {

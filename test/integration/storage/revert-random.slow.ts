@@ -109,7 +109,7 @@ for (const seed of PICKET_REVERT_SEEDS.split(',').map(Number)) {
       assert.deepEqual(pick(after, true), pick(target, true), label);
       for (const [it, znode] of pick(after, false))
         assert.deepEqual(znode, before.znodes[it] ?? target.znodes[it], `${it}, ${label}`);
-      assertNothingExposed(JSON.parse(await run('history', '-r', '/', '--json')), before, target);
+      assertNothingExposed(JSON.parse(await run('history', '-r', '/a', '--json')), before, target);
 
       const undo = /^To undo this revert: .* (revert .*) --config/m.exec(output)?.[1];
       if (undo === undefined || !prng.oneIn(2)) continue;

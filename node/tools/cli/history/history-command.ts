@@ -88,7 +88,7 @@ export function runHistory(path: string, options: HistoryOptions): Promise<numbe
     if (options.json) output += '\n]\n';
     await flush();
     if (isKnown) return ExitCode.ok;
-    throw new CommandError(`this board has no record of ${path}; check the path`, ExitCode.noZnode);
+    throw new CommandError(`this board has no record of ${path}`, ExitCode.noZnode);
   });
 }
 
@@ -104,7 +104,7 @@ async function queryAppliedZxid(past: BoardPast, options: HistoryOptions): Promi
 
 /** Newest first, in groups between which a file is loaded. */
 async function* listEntries(path: string, timeline: Timeline): AsyncGenerator<Entry[]> {
-  const { changes, base, start, end, unconfirmed, copiedAt, recoveredAt } = timeline;
+  const { changes, base, start, end, unconfirmed, copiedAt } = timeline;
   const gap = (reason: Gap['reason'], after: Zxid | null, upTo: Zxid | null, message: string) =>
     ({ kind: 'gap', reason, after, upTo, message }) as const;
   if (unconfirmed > 0) {
@@ -115,38 +115,34 @@ async function* listEntries(path: string, timeline: Timeline): AsyncGenerator<En
   if (base.zxid === 0) return;
   yield listState(path, base, null);
   yield changes.filter(({ zxid }) => zxid <= base.zxid).reverse();
-  let newer = base;
-  /** The oldest moment that the output has reached. */
-  let listedZxid = start;
+  /** The last state that was loaded, and the last that the output has mentioned. */
+  let [newer, listed]: [State, Moment] = [base, base];
   let unchanged = 0;
-  const gapsDownTo = (moment: Moment, what: string): Gap[] => {
-    const span = `between ${formatMoment(moment)} and zxid ${formatZxid(listedZxid)}`;
-    const isCopy = moment.zxid < copiedAt && copiedAt <= listedZxid;
-    const message = `Changes ${span} may be missing${what}.`;
-    const gaps = [
-      gap('states', moment.zxid, listedZxid, message),
-      ...(isCopy ? [gap('copy', moment.zxid, copiedAt, describeCopy(timeline))] : []),
-    ];
-    listedZxid = moment.zxid;
+  const gapsDownTo = (moment: Moment, message: string): Gap[] => {
+    const upTo = Math.min(start, listed.zxid);
+    listed = moment;
+    const gaps: Gap[] = [gap('states', moment.zxid, upTo, message)];
+    if (moment.zxid < copiedAt && copiedAt <= upTo)
+      gaps.push(gap('copy', moment.zxid, copiedAt, describeCopy(timeline)));
     return gaps;
   };
-  const flushUnchanged = (): Gap[] => {
-    const states =
-      unchanged === 1 ? 'the one state kept shows' : `the ${unchanged} states kept show`;
-    const gaps = unchanged === 0 ? [] : gapsDownTo(newer, `; ${states} none`);
+  const summarizeUnchanged = (): Gap[] => {
+    if (unchanged === 0) return [];
+    const states = unchanged === 1 ? 'The state of' : `The ${unchanged} states back to`;
+    const same = `${states} ${formatMoment(newer)} ${unchanged === 1 ? 'is' : 'are'} the same.`;
     unchanged = 0;
-    return gaps;
+    return gapsDownTo(newer, `${same} Changes in between may be missing.`);
   };
   for await (const state of timeline.loadOlder()) {
     const entries = listState(path, state, newer);
+    const span = `between ${formatMoment(state)} and ${formatMoment(newer)}`;
+    const message = `It changed ${span}. Those changes may be missing.`;
     if (entries.length === 0) unchanged += 1;
-    else yield [...flushUnchanged(), ...gapsDownTo(state, ''), ...entries];
+    else yield [...summarizeUnchanged(), ...gapsDownTo(state, message), ...entries];
     newer = state;
   }
-  const last = flushUnchanged();
-  if (copiedAt === listedZxid && copiedAt > recoveredAt)
-    last.push(gap('copy', null, copiedAt, describeCopy(timeline)));
-  yield [...last, gap('beginning', null, listedZxid, describeBeginning(timeline, newer))];
+  const message = `${describeBeginning(timeline, newer)}.`;
+  yield [...summarizeUnchanged(), gap('beginning', null, Math.min(start, newer.zxid), message)];
 }
 
 function* listForeign(path: string, state: State): Generator<Entry[]> {

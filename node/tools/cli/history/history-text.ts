@@ -57,13 +57,13 @@ export function countZnodes(count: number): string {
   return `${count} ${count === 1 ? 'znode' : 'znodes'}`;
 }
 
-/** Why this board may lack what precedes `moment`, and where else to look. */
-export function describeBeginning({ recoveredAt }: Timeline, moment: Moment): string {
-  return recoveredAt > 0 && moment.zxid === recoveredAt
-    ? `This ensemble began with a recovery, at ${formatMoment(moment)}. For earlier data, name ` +
-        'a backup with --backup.'
-    : `This board has nothing from before ${formatMoment(moment)}. Try another board, or name ` +
-        'a backup with --backup.';
+/** Why this board has nothing before `moment`, and where else to look. */
+export function describeBeginning({ recoveredAt, copiedAt }: Timeline, moment: Moment): string {
+  const nothing = `This board has nothing from before ${formatMoment(moment)}`;
+  if (moment.zxid === recoveredAt)
+    return `${nothing}, when a recovery began this ensemble. Name an older backup with --backup`;
+  const cause = moment.zxid === copiedAt ? ', when it got a copy of the tree' : '';
+  return `${nothing}${cause}. Try another board, or name a backup with --backup`;
 }
 
 export function describeCopy({ copiedAt }: Timeline): string {

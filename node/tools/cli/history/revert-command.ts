@@ -73,11 +73,11 @@ export function runRevert(root: string, options: RevertOptions): Promise<number>
     progress.clear();
     print(`Revert ${root} to ${target.description}.`, ...target.notes, '');
     if (plan.actions.length === 0) {
-      if (!present.has(root) && !target.state.znodes.has(root)) {
-        const remedy = `find a moment with ${formatCommand(`history ${shellQuote(root)}`, options)}`;
-        throw new CommandError(`${root} did not exist then; ${remedy}`, ExitCode.noZnode);
-      }
-      print('Nothing to change.', ...describeLimits(plan));
+      const history = formatCommand(`history -r ${shellQuote(root)}`, options);
+      const remedy = `To find another moment for --to, run: ${history}`;
+      if (!present.has(root) && !target.state.znodes.has(root))
+        throw new CommandError(`${root} did not exist then`, ExitCode.noZnode, remedy);
+      print('Nothing to change.', ...describeLimits(plan), remedy);
       return ExitCode.ok;
     }
     for (const line of [...describeActions(plan, options.dryRun), ...describeLimits(plan)])

@@ -42,8 +42,7 @@ export async function findTarget(
   const state = await loadState(timeline, when.zxid, asked);
   if (state.zxid < when.zxid) return describeNearest(timeline, state, asked);
   if (state.stored !== null) return describeStored(state);
-  const since = state.zxid > 0 && Number.isFinite(state.timeMs) ? state.timeMs : null;
-  const suffix = since === null ? '' : `, unchanged since ${formatLocalTime(since)}`;
+  const suffix = Number.isFinite(state.timeMs) ? ` (${formatLocalTime(state.timeMs)})` : '';
   return { state, description: `its state at ${asked}${suffix}`, notes: [] };
 }
 
@@ -63,17 +62,18 @@ async function findBeforeLastChange(timeline: Timeline, root: string): Promise<R
     if (state.zxid < first.zxid - 1) return describeNearest(timeline, state, `the moment ${asked}`);
     return { state, description: `its state ${asked}`, notes: [] };
   }
-  let oldest: Moment = base;
+  let newer: Moment = base;
   for await (const state of timeline.loadOlder()) {
-    const note = `The journal has no change to ${root}. This is the newest state that differs.`;
+    const note =
+      `The journal has no change to ${root}. This is the newest state that differs; what was ` +
+      `written between it and ${formatMoment(newer)} is missing.`;
     if (differs(state, base, root)) return describeStored(state, [note]);
-    oldest = state;
+    newer = state;
   }
-  if (!base.znodes.has(root))
-    throw new CommandError(`this board has no record of ${root}; check the path`, ExitCode.noZnode);
-  const remedy = oldest.zxid === 0 ? undefined : describeBeginning(timeline, oldest);
-  const what = isEphemeral(base.znodes.get(root)) ? 'that it could undo ' : '';
-  throw new CommandError(`this board knows no change ${what}to ${root}`, ExitCode.rejected, remedy);
+  const remedy = newer.zxid === 0 ? 'Check the path' : describeBeginning(timeline, newer);
+  throw timeline.current.znodes.has(root)
+    ? new CommandError(`this board has no change to ${root} to undo`, ExitCode.rejected, remedy)
+    : new CommandError(`this board has no record of ${root}`, ExitCode.noZnode, remedy);
 }
 
 /** Returns its first part: one session's consecutive deletes count as one change. */
@@ -107,6 +107,11 @@ function findZxidAt({ older, base, changes }: Timeline, timeMs: number): Zxid {
   const moments = [...older.toReversed(), base, ...changes.filter((it) => it.zxid > base.zxid)]
     .filter((it) => !Number.isNaN(it.timeMs))
     .filter((it, index, all) => it.zxid !== all[index - 1]?.zxid);
+  // A leader's clock may be ahead of this board's.
+  if (timeMs > Date.now() + 1000 && moments.every((it) => it.timeMs + 1000 < timeMs)) {
+    const remedy = `this board's time is ${formatLocalTime(Date.now())}`;
+    throw new CommandError(`--to: ${formatLocalTime(timeMs)} is in the future; ${remedy}`);
+  }
   const candidates = moments.filter(
     (it, index) => it.timeMs <= timeMs && (moments[index + 1]?.timeMs ?? Infinity) > timeMs,
   );
@@ -129,7 +134,7 @@ function describeNearest(timeline: Timeline, state: State, asked: string): Rever
   const next = timeline.older.findLast((it) => it.zxid > state.zxid) ?? timeline.base;
   const isCopy = state.zxid < timeline.copiedAt && timeline.copiedAt <= next.zxid;
   return describeStored(state, [
-    `This board lacks the state of ${asked}, so this is the nearest earlier one. The next is ` +
+    `No state was kept for ${asked}, so this is the nearest earlier one. The next is ` +
       `that of ${formatMoment(next)}.`,
     ...(isCopy ? [describeCopy(timeline)] : []),
   ]);

@@ -47,11 +47,12 @@ function parseAgo(text: string): number | undefined {
 function parseDateTime(text: string): number {
   const [match, date, time = '00:00', zone = ''] = DATE_TIME.exec(text) ?? [];
   if (!match) return Number.NaN;
-  const on = (day: string): number =>
-    Date.parse(`${day}T${time.replace(/^\d:/, '0$&')}${zone.toUpperCase()}`);
+  // A printed time stands for its whole second, so that it includes the change that shows it.
+  const fullTime = time.replace(/^\d:/, '0$&').replace(/:..:..$/, '$&.999');
+  const on = (day: string): number => Date.parse(`${day}T${fullTime}${zone.toUpperCase()}`);
   // `Date.parse` would take February 30 for a day in March.
   if (date !== undefined) return new Date(date).toJSON()?.startsWith(date) ? on(date) : Number.NaN;
   const daysAgo = (days: number): number =>
     on(formatLocalTime(Date.now() - days * DAY_MS).slice(0, 10));
-  return daysAgo(0) <= Date.now() ? daysAgo(0) : daysAgo(1);
+  return daysAgo(0) < Date.now() + 1000 ? daysAgo(0) : daysAgo(1);
 }

@@ -48,7 +48,10 @@ test('omits revoked proposals, and a tail that the server has not applied', asyn
 
 test("omits a failed multi in ZooKeeper's form", async () => {
   const board = new PastBoard();
-  await board.commit({ type: OpCode.multi, txns: [created('/a'), { type: OpCode.error, err: -101 }] });
+  await board.commit({
+    type: OpCode.multi,
+    txns: [created('/a'), { type: OpCode.error, err: -101 }],
+  });
   assert.deepEqual(changesOf(await board.read('/a')), []);
 });
 
@@ -87,7 +90,10 @@ test('ignores a snapshot that the journal has not adopted', async () => {
   const file = await board.keep();
   await board.commit(written('/a', 'two'));
   await board.compact();
-  fs.renameSync(file, path.join(board.snapshotDirectory, `${path.basename(file).slice(0, 16)}.snap`));
+  fs.renameSync(
+    file,
+    path.join(board.snapshotDirectory, `${path.basename(file).slice(0, 16)}.snap`),
+  );
   assert.equal(await (await board.read('/a')).stateAt(zxid), null);
 });
 

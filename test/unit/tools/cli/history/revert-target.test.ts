@@ -5,7 +5,11 @@ import { describe, it } from 'node:test';
 import { OpCode } from '../../../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../../../node/core/session-id.ts';
 import { findTarget } from '../../../../../node/tools/cli/history/revert-target.ts';
-import { formatLocalTime, parseWhen, type When } from '../../../../../node/tools/cli/history/when.ts';
+import {
+  formatLocalTime,
+  parseWhen,
+  type When,
+} from '../../../../../node/tools/cli/history/when.ts';
 import {
   created,
   deleted,
@@ -15,10 +19,11 @@ import {
 } from '../../../../helpers/storage/past-board.ts';
 import { OTHER_SESSION } from '../../../../helpers/tree/tree-driver.ts';
 
-process.env['TZ'] = 'Europe/Lisbon';
+Object.assign(process.env, { TZ: 'Europe/Lisbon' });
 
 const MINUTE_MS = 60_000;
-const find = async (board: PastBoard, when?: When) => findTarget(await board.read('/a'), '/a', when);
+const find = async (board: PastBoard, when?: When) =>
+  findTarget(await board.read('/a'), '/a', when);
 const minute = (count: number): When => ({ timeMs: START_MS + count * MINUTE_MS });
 
 async function boardWith(...paths: string[]): Promise<PastBoard> {
@@ -49,7 +54,10 @@ describe('without --to', () => {
 
   it('never goes back into a multi', async () => {
     const board = await boardWith('/a', '/a/1', '/a/2');
-    const multi = await board.commit({ type: OpCode.multi, txns: [written('/a', 'x'), deleted('/a/1')] });
+    const multi = await board.commit({
+      type: OpCode.multi,
+      txns: [written('/a', 'x'), deleted('/a/1')],
+    });
     assert.equal((await find(board)).state.zxid, multi - 1);
     await board.commit(deleted('/a/2'));
     assert.equal((await find(board)).state.zxid, multi);
@@ -67,15 +75,17 @@ describe('without --to', () => {
     await board.compact();
     const { state, notes } = await find(board);
     assert.equal(state.zxid, last);
-    assert.match(notes.join(), /newest state that differs/);
+    assert.match(notes.join(), /newest state that differs.* zxid 0x100000005 .* is missing/);
   });
 
   it('refuses if it knows no change', async () => {
     const board = await boardWith('/other');
     await assert.rejects(find(board), /no record of \/a/);
+    await board.copy();
+    await assert.rejects(find(board), /no record of \/a.*copy of the tree\. Try another board/);
     await board.commit(created('/a'));
     await board.compact();
-    await assert.rejects(find(board), /knows no change to \/a.*Try another board/);
+    await assert.rejects(find(board), /no change to \/a to undo.*Try another board/);
   });
 });
 
@@ -93,8 +103,8 @@ describe('with a time', () => {
     assert.deepEqual([inJournal.state.zxid, inJournal.notes], [exact, []]);
     const { state, description, notes } = await find(board, minute(2.5));
     assert.equal(state.zxid, kept);
-    assert.match(description, /zxid 0x100000002 \(2027-01-01 00:01:00\), from a snapshot/);
-    assert.match(notes.join(), /lacks the state of 2027-01-01 00:02:30.*Another board may have/);
+    assert.match(description, /zxid 0x100000002 \(2025-01-01 00:01:00\), from a snapshot/);
+    assert.match(notes.join(), /No state was kept for 2025-01-01 00:02:30.*Another board may have/);
     await assert.rejects(find(board, minute(0.5)), /no state as old as.*before zxid 0x100000002/);
   });
 
@@ -109,8 +119,17 @@ describe('with a time', () => {
   });
 });
 
-it('refuses a zxid that has not occurred yet', async () => {
+it("takes a printed time as that row's moment", async () => {
   const board = await boardWith('/a');
+  board.timeMs += 700;
+  const zxid = await board.commit(written('/a', 'good'));
+  await board.commit(written('/a', 'bad'));
+  assert.equal((await find(board, parseWhen('2025-01-01 00:01:00'))).state.zxid, zxid);
+});
+
+it('refuses a moment that has not occurred yet', async () => {
+  const board = await boardWith('/a');
+  await assert.rejects(find(board, parseWhen('2999-01-01')), /is in the future/);
   await assert.rejects(find(board, { zxid: board.zxid + 1 }), /the last zxid is 0x100000001/);
 });
 
