@@ -1,4 +1,4 @@
-/** `picket history PATH`: the journal's changes to a znode or subtree, then its stored states. */
+/** `picket history PATH`: prints the past of a znode or subtree, as a table or as JSON. */
 import { isUtf8 } from 'node:buffer';
 import process from 'node:process';
 import { sendFourLetterWord } from '../../../client/session/four-letter-word.ts';
@@ -8,13 +8,9 @@ import { printable } from '../../../core/printable.ts';
 import type { SessionId } from '../../../core/session-id.ts';
 import type { AclList } from '../../../core/tree/acl/acl.ts';
 import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
-import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import { formatZxid, type Zxid } from '../../../core/zxid.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
-import type { Moment } from '../../../storage/history/stored-states.ts';
-import { type Change, isSameZnode } from '../../../storage/history/subtree.ts';
-import type { State, Timeline } from '../../../storage/history/timeline.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
 import { readBoardAccess } from '../../management/connection/board-access.ts';
@@ -22,35 +18,13 @@ import type { ConnectionOptions } from '../../management/connection/connection-o
 import { withReserve } from '../../management/connection/reserve.ts';
 import { resolveCommandTarget } from '../../management/connection/target.ts';
 import { BoardPast, type PastOptions } from './board-past.ts';
-import {
-  describeBeginning,
-  describeCopy,
-  formatAcl,
-  formatContent,
-  formatMoment,
-  formatValue,
-  typeOf,
-} from './history-text.ts';
+import { type Entry, type Gap, listEntries, listForeign } from './history-entries.ts';
+import { formatAcl, formatContent, formatValue, typeOf } from './history-text.ts';
 import { formatLocalTime } from './when.ts';
 
 export interface HistoryOptions extends PastOptions, Omit<ConnectionOptions, 'config'> {
   readonly recursive: boolean;
   readonly json: boolean;
-}
-
-type Entry =
-  | Change
-  /** A znode in a stored state. Without `znode`, it did not exist there. */
-  | { kind: 'state'; path: string; state: State; znode: ZnodeRecord | undefined }
-  | Gap;
-
-/** Changes between two zxids are missing, or may be. */
-interface Gap {
-  readonly kind: 'gap';
-  readonly reason: 'unconfirmed' | 'states' | 'copy' | 'beginning' | 'foreign';
-  readonly after: Zxid | null;
-  readonly upTo: Zxid | null;
-  readonly message: string;
 }
 
 const QUERY_TIMEOUT_MS = 2000;
@@ -64,26 +38,26 @@ export function runHistory(path: string, options: HistoryOptions): Promise<numbe
     const groups = named?.isForeign
       ? listForeign(path, await past.load(named))
       : listEntries(path, await past.readTimeline(await queryAppliedZxid(past, options), named));
-    let output = '';
-    let count = 0;
+    let output = options.json ? '[' : `${formatRow(HEADINGS, options)}\n`;
+    let separator = '\n';
     let isKnown = false;
+    // Only whole lines, because the progress display would erase an unfinished one.
     const flush = async (): Promise<void> => {
+      const end = output.lastIndexOf('\n') + 1;
       progress.clear();
-      await new Promise((resolve) => process.stdout.write(output, resolve));
-      output = '';
+      await new Promise((resolve) => process.stdout.write(output.slice(0, end), resolve));
+      output = output.slice(end);
     };
-    output += options.json ? '[' : `${formatRow(HEADINGS, options)}\n`;
     for await (const group of groups) {
       for (const entry of group) {
         isKnown ||= entry.kind === 'state' ? entry.znode !== undefined : entry.kind !== 'gap';
         output += options.json
-          ? `${count > 0 ? ',' : ''}\n${printable(JSON.stringify(toJson(entry)))}`
+          ? separator + printable(JSON.stringify(toJson(entry)))
           : `${printable(toText(entry, options))}\n`;
-        count += 1;
+        separator = ',\n';
         if (output.length > CHUNK_LENGTH) await flush();
       }
-      // Loading the next state may take long. Progress would erase an unfinished line of JSON.
-      if (!options.json) await flush();
+      await flush();
     }
     if (options.json) output += '\n]\n';
     await flush();
@@ -100,64 +74,6 @@ async function queryAppliedZxid(past: BoardPast, options: HistoryOptions): Promi
   const [host] = withReserve(target, past.directories.dataDir, target.hosts[0]).hosts;
   const text = host && (await sendFourLetterWord('srvr', { ...host, timeoutMs: QUERY_TIMEOUT_MS }));
   return parseSrvr(text ?? '').zxid;
-}
-
-/** Newest first, in groups between which a file is loaded. */
-async function* listEntries(path: string, timeline: Timeline): AsyncGenerator<Entry[]> {
-  const { changes, base, start, end, unconfirmed, copiedAt } = timeline;
-  const gap = (reason: Gap['reason'], after: Zxid | null, upTo: Zxid | null, message: string) =>
-    ({ kind: 'gap', reason, after, upTo, message }) as const;
-  if (unconfirmed > 0) {
-    const message = `Writes after zxid ${formatZxid(end)} are not known to be committed yet.`;
-    yield [gap('unconfirmed', end, null, message)];
-  }
-  yield changes.filter(({ zxid }) => zxid > base.zxid).reverse();
-  if (base.zxid === 0) return;
-  yield listState(path, base, null);
-  yield changes.filter(({ zxid }) => zxid <= base.zxid).reverse();
-  /** The last state that was loaded, and the last that the output has mentioned. */
-  let [newer, listed]: [State, Moment] = [base, base];
-  let unchanged = 0;
-  const gapsDownTo = (moment: Moment, message: string): Gap[] => {
-    const upTo = Math.min(start, listed.zxid);
-    listed = moment;
-    const gaps: Gap[] = [gap('states', moment.zxid, upTo, message)];
-    if (moment.zxid < copiedAt && copiedAt <= upTo)
-      gaps.push(gap('copy', moment.zxid, copiedAt, describeCopy(timeline)));
-    return gaps;
-  };
-  const summarizeUnchanged = (): Gap[] => {
-    if (unchanged === 0) return [];
-    const states = unchanged === 1 ? 'The state of' : `The ${unchanged} states back to`;
-    const same = `${states} ${formatMoment(newer)} ${unchanged === 1 ? 'is' : 'are'} the same.`;
-    unchanged = 0;
-    return gapsDownTo(newer, `${same} Changes in between may be missing.`);
-  };
-  for await (const state of timeline.loadOlder()) {
-    const entries = listState(path, state, newer);
-    const span = `between ${formatMoment(state)} and ${formatMoment(newer)}`;
-    const message = `It changed ${span}. Those changes may be missing.`;
-    if (entries.length === 0) unchanged += 1;
-    else yield [...summarizeUnchanged(), ...gapsDownTo(state, message), ...entries];
-    newer = state;
-  }
-  const message = `${describeBeginning(timeline, newer)}.`;
-  yield [...summarizeUnchanged(), gap('beginning', null, Math.min(start, newer.zxid), message)];
-}
-
-function* listForeign(path: string, state: State): Generator<Entry[]> {
-  const message = 'This backup is not known to be of this ensemble, so it is listed alone.';
-  const gap: Gap = { kind: 'gap', reason: 'foreign', after: state.zxid, upTo: null, message };
-  yield [gap, ...listState(path, state, null)];
-}
-
-/** The znodes in which `state` differs from `newer`, or all. Their zxid works with `--to`. */
-function listState(root: string, state: State, newer: State | null): Entry[] {
-  const paths = new Set([...state.znodes.keys(), ...(newer?.znodes.keys() ?? [root])]);
-  return [...paths]
-    .filter((it) => newer === null || !isSameZnode(state.znodes.get(it), newer.znodes.get(it)))
-    .sort()
-    .map((path) => ({ kind: 'state', path, state, znode: state.znodes.get(path) }));
 }
 
 type Row = Record<'time' | 'zxid' | 'change' | 'session' | 'path' | 'value', string>;

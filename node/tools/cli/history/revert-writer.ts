@@ -2,7 +2,7 @@
  * Sends the steps of a revert, in batches. A znode that has changed since the preview, or that this
  * client may not write, is skipped, so that one busy znode does not keep the rest from coming back.
  */
-import { hasCode, MultiError, ZooKeeperError } from '../../../client/session/client-error.ts';
+import { MultiError, ZooKeeperError } from '../../../client/session/client-error.ts';
 import type { ZooKeeperClient } from '../../../client/session/zookeeper-client.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
@@ -10,11 +10,6 @@ import { parentOf } from '../../../core/tree/path.ts';
 import { type AclStep, estimateBytes, type RevertSteps, type WriteStep } from './revert-steps.ts';
 
 export type SkipReason = 'changed' | 'denied' | 'invalidAcl';
-
-export type RevertClient = Pick<
-  ZooKeeperClient,
-  'sync' | 'exists' | 'multi' | 'setData' | 'setAcl'
->;
 
 /** A server applies a multi in one go, and a small board must not miss heartbeats meanwhile. */
 const BATCH_STEPS_MAX = 200;
@@ -33,11 +28,11 @@ const SKIP_REASONS = new Map<number, SkipReason>([
 export class RevertWriter {
   /** By path. */
   readonly skipped = new Map<string, SkipReason>();
-  private readonly client: RevertClient;
+  private readonly client: ZooKeeperClient;
   private readonly batchBytesMax: number;
   private readonly withInterimAcl = new Set<string>();
 
-  constructor(client: RevertClient, requestBytesMax: number) {
+  constructor(client: ZooKeeperClient, requestBytesMax: number) {
     this.client = client;
     this.batchBytesMax = Math.min(BATCH_BYTES_MAX, requestBytesMax);
   }
@@ -81,10 +76,8 @@ export class RevertWriter {
     const { skipped, withInterimAcl } = this;
     // A skipped znode must not keep its interim ACL.
     const due = batch.filter(({ path }) => !skipped.has(path) || withInterimAcl.has(path));
-    const stale = await this.findStale(due);
     const set = async ({ path, acl, previousAcl = acl, aversion }: AclStep): Promise<void> => {
       try {
-        if (stale.has(path)) return this.skip(path, ErrorCode.badVersion);
         await this.client.setAcl(path, skipped.has(path) ? previousAcl : acl, aversion);
         withInterimAcl.add(path);
       } catch (error) {
@@ -92,14 +85,14 @@ export class RevertWriter {
         this.skip(path, error.code);
       }
     };
-    await Promise.all(due.map(set));
+    await Promise.all((await this.verify(due)).map(set));
   }
 
   private async write(batch: readonly WriteStep[]): Promise<void> {
-    for (let steps = batch; ; ) {
-      steps = steps.filter(({ path }) => !this.skipped.has(path));
-      for (const path of await this.findStale(steps)) this.skip(path, ErrorCode.badVersion);
-      const ops = steps.filter(({ path }) => !this.skipped.has(path)).flatMap((it) => it.ops);
+    const remaining = (): WriteStep[] => batch.filter(({ path }) => !this.skipped.has(path));
+    for (;;) {
+      await this.verify(remaining());
+      const ops = remaining().flatMap((it) => it.ops);
       const [first] = ops;
       if (first === undefined) return;
       try {
@@ -116,24 +109,26 @@ export class RevertWriter {
     }
   }
 
-  /** The paths whose znode is no longer the one in the preview. */
-  private async findStale(steps: readonly (AclStep | WriteStep)[]): Promise<Set<string>> {
-    const guarded = steps.filter(({ expected }) => expected !== undefined);
-    if (guarded.length > 0) await this.client.sync('/');
-    const stale = new Set<string>();
-    const check = async ({ path, expected }: AclStep | WriteStep): Promise<void> => {
+  /** Skips the znodes that are no longer those of the preview, and returns the other steps. */
+  private async verify<T extends AclStep | WriteStep>(steps: readonly T[]): Promise<T[]> {
+    if (steps.some(({ expected }) => expected !== undefined)) await this.client.sync('/');
+    const isExpected = async ({ path, expected }: T): Promise<boolean> => {
+      if (expected === undefined) return true;
       try {
-        const stat = await this.client.exists(path);
+        // Unlike `exists`, this also works with only the admin permission of an interim ACL.
+        const { stat } = await this.client.getAcl(path);
         const { czxid, version, aversion } = { ...stat, ...expected };
-        const isSame = stat?.czxid === czxid && stat?.version === version;
-        if (!isSame || stat?.aversion !== aversion) stale.add(path);
+        if (stat.czxid === czxid && stat.version === version && stat.aversion === aversion)
+          return true;
+        this.skip(path, ErrorCode.badVersion);
       } catch (error) {
-        // For a znode that this client may not read, the request's own check has to do.
-        if (!hasCode(error, ErrorCode.noAuth)) throw error;
+        if (!isSkippable(error)) throw error;
+        this.skip(path, error.code);
       }
+      return false;
     };
-    await Promise.all(guarded.map(check));
-    return stale;
+    const results = await Promise.all(steps.map(isExpected));
+    return steps.filter((_, index) => results[index]);
   }
 
   private skip(path: string, code: number): void {

@@ -1,0 +1,29 @@
+/** The sequence counters in the plan of a revert. revert-random.slow.ts covers the rest. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { formatSequence } from '../../../../../node/core/request/prepare-create.ts';
+import { initialRecord } from '../../../../../node/core/tree/special-znodes.ts';
+import { planRevert } from '../../../../../node/tools/cli/history/revert-plan.ts';
+import { describeLimits } from '../../../../../node/tools/cli/history/revert-text.ts';
+
+/** A queue that has used `cversion` numbers, and still has the last `count` of them. */
+function queue(cversion: number, count: number) {
+  const children = Array.from(
+    { length: count },
+    (_, i) => `/q/${formatSequence(cversion - 1 - i)}`,
+  );
+  const znodes = [{ ...initialRecord('/q'), cversion }, ...['/', ...children].map(initialRecord)];
+  return new Map(znodes.map((it) => [it.path, it]));
+}
+
+test('advances only a counter that has started again', () => {
+  assert.deepEqual(planRevert('/q', queue(100, 3), queue(100, 0), false).counters, []);
+  const { counters } = planRevert('/q', queue(100, 3), queue(10, 0), false);
+  assert.deepEqual(counters, [{ path: '/q', shortfall: 87 }]);
+});
+
+test('warns instead of skipping a million numbers', () => {
+  const plan = planRevert('/q', queue(1_000_000, 3), queue(0, 0), false);
+  assert.deepEqual(plan.counters, []);
+  assert.match(describeLimits(plan).join(), /^WARNING: .*sort before the restored ones.*: \/q$/);
+});
