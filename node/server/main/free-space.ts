@@ -10,6 +10,7 @@ import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { listOrEmpty, statOf } from '../../common/formats/optional-files.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { accessErrorCode } from '../../storage/log/denied-access.ts';
 import { StorageError } from '../../storage/log/errors.ts';
 import { findDeviceNumber, findExistingAncestor } from '../../storage/log/file-system.ts';
 import { lastZxidOf } from '../../storage/log/journal/fold.ts';
@@ -18,6 +19,14 @@ import { type SegmentBegin, segmentName } from '../../storage/log/journal/segmen
 import { SPARE_NAME } from '../../storage/log/journal/segment-pool.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../storage/log/layout.ts';
 import { OsDisk } from '../../storage/log/os-disk.ts';
+import { keptDirectoryOf } from '../../storage/log/snapshots/kept-names.ts';
+import {
+  bytesOf,
+  readKept,
+  releaseKept,
+  reserveBytes,
+  type StoredKept,
+} from '../../storage/log/snapshots/kept-space.ts';
 import { filterSnapshots, snapshotZxid } from '../../storage/log/snapshots/snapshot-format.ts';
 import { RamFile } from '../runtime/board/fault-store.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
@@ -47,13 +56,16 @@ export function markFullDisk(config: Pick<PeerConfig, 'dataDir' | 'faults'>): vo
   if (!config.faults.isTrial) fullDiskMarkerOf(config).touch();
 }
 
-/** Call before anything is written. Throws HaltError, or else removes the marker. */
-export function refuseFullDisk(config: SpaceConfig): void {
+/** Call before anything is written. Throws HaltError, or returns true if it removed a marker. */
+export function refuseFullDisk(config: SpaceConfig): boolean {
   const marker = fullDiskMarkerOf(config);
   const file = marker.paths.find((it) => fs.existsSync(it));
-  if (file === undefined) return;
+  if (file === undefined) return false;
   const shortage = findShortage(config);
-  if (shortage === null) return marker.remove();
+  if (shortage === null) {
+    marker.remove();
+    return true;
+  }
   throw new HaltError(
     ExitCode.journalIo,
     `not enough free space to write after the disk was full: ${shortage.text}. Free up space, ` +
@@ -61,23 +73,33 @@ export function refuseFullDisk(config: SpaceConfig): void {
   );
 }
 
+/** Gives up kept snapshots, before the lock files need space and before recovery economizes. */
+export function makeSpaceToStart(config: SpaceConfig, wasFull: boolean): void {
+  const [disk, snapshots] = [new OsDisk(), snapshotDirectoryOf(config)];
+  const sizes = { ...config.journal, snapshotBytes: largestSnapshotBytes(snapshots) };
+  const neededBytes = reserveBytes(disk.totalBytesSync(snapshots), sizes);
+  releaseKept(disk, snapshots, neededBytes - disk.freeBytesSync(snapshots));
+  // A quota, or a lack of inodes, does not show in the free space.
+  if (wasFull && findShortage(config, { journalBytes: 0, snapshotBytes: 0 }, []) !== null)
+    releaseKept(disk, snapshots, Number.POSITIVE_INFINITY);
+}
+
 export function findShortage(
   config: SpaceConfig,
   fallback = measureFallback(config),
+  kept = readReleasable(snapshotDirectoryOf(config)),
 ): Shortage | null {
   const snapshots = snapshotDirectoryOf(config);
-  const sizes = listOrEmpty(snapshots)
-    .filter((name) => snapshotZxid(name) !== null)
-    .map((name) => statOf(path.join(snapshots, name))?.size ?? 0);
   const { segmentBytes } = config.journal;
   const snapshotBytes =
-    Math.ceil(SNAPSHOT_GROWTH * Math.max(segmentBytes, ...sizes)) - fallback.snapshotBytes;
+    Math.ceil(SNAPSHOT_GROWTH * Math.max(segmentBytes, largestSnapshotBytes(snapshots))) -
+    fallback.snapshotBytes;
   const journalBytes = SEGMENTS_NEEDED * segmentBytes - fallback.journalBytes;
   const journal = findExistingAncestor(journalDirectoryOf(config));
   const other = findExistingAncestor(snapshots);
   if (findDeviceNumber(journal) === findDeviceNumber(other))
-    return inspect(journal, journalBytes + snapshotBytes);
-  return inspect(journal, journalBytes) ?? inspect(other, snapshotBytes);
+    return inspect(journal, journalBytes + snapshotBytes, kept);
+  return inspect(journal, journalBytes, []) ?? inspect(other, snapshotBytes, kept);
 }
 
 /** Estimates what a start frees with `removeFallback`. It reads the head of every segment. */
@@ -96,6 +118,16 @@ export function measureFallback(config: SpaceConfig) {
   };
 }
 
+function readReleasable(snapshots: string): StoredKept[] {
+  const isDenied = accessErrorCode(keptDirectoryOf(snapshots), fs.constants.W_OK) !== '';
+  return isDenied ? [] : readKept(new OsDisk(), snapshots);
+}
+
+function largestSnapshotBytes(snapshots: string): number {
+  const names = filterSnapshots(listOrEmpty(snapshots), () => true);
+  return Math.max(0, ...names.map((name) => statOf(path.join(snapshots, name))?.size ?? 0));
+}
+
 function readBegins(journal: string): SegmentBegin[] {
   try {
     return [...surveyJournal(new OsDisk(), journal, null, null).begins.values()];
@@ -106,16 +138,21 @@ function readBegins(journal: string): SegmentBegin[] {
   }
 }
 
-function inspect(directory: string, neededBytes: number): Shortage | null {
-  const bytes = Math.max(neededBytes, LOCK_BYTES);
+/** `kept` are the files on that disk which a start gives up. */
+function inspect(
+  directory: string,
+  neededBytes: number,
+  kept: readonly StoredKept[],
+): Shortage | null {
+  const bytes = Math.max(neededBytes, LOCK_BYTES) - bytesOf(kept);
   const freeBytes = new OsDisk().freeBytesSync(directory);
   const needs = `${directory} needs ${formatBytes(bytes)}`;
   if (freeBytes < bytes)
     return { text: `${needs}, and has ${formatBytes(freeBytes)}`, isHidden: false };
   const { files, ffree } = fs.statfsSync(directory);
-  if (files > 0 && ffree < INODES_NEEDED)
+  if (files > 0 && ffree + kept.length < INODES_NEEDED)
     return { text: `${directory} has too few free inodes`, isHidden: false };
-  if (isAllocationRefused(directory, bytes))
+  if (bytes > 0 && isAllocationRefused(directory, bytes))
     return { text: `${needs}, which its quota or file system refuses`, isHidden: true };
   return null;
 }

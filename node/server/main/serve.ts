@@ -25,7 +25,7 @@ import { exitCodeOf, HaltError, startPort } from '../runtime/halt.ts';
 import { createLogger } from '../runtime/logger.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
-import { markFullDisk, refuseFullDisk } from './free-space.ts';
+import { makeSpaceToStart, markFullDisk, refuseFullDisk } from './free-space.ts';
 import { mayWriteHistory, openHistory, writeFinalHistory } from './history-wiring.ts';
 import { refuseTakenPorts } from './port-check.ts';
 import { type PreviousRun, readPreviousRun } from './previous-run.ts';
@@ -61,8 +61,9 @@ export async function serve(
   const faults = config.faults.isTrial ? undefined : new RunDirectoryFaultStore(config.dataDir);
   // Check for a recorded disk failure before anything is written to the disk.
   const fault = faults?.read() ?? null;
-  refuseFullDisk(config);
+  const wasFull = refuseFullDisk(config);
   refuseFailedDisk(fault);
+  makeSpaceToStart(config, wasFull);
   const previousRun = readPreviousRun(config, fault);
   const lock = lockDataDirs(config, log);
   const shutdown = new Shutdown(manager);

@@ -16,6 +16,7 @@ import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { ENSEMBLE_ID_DIGITS, type EnsembleId } from '../../core/zab/identity.ts';
 import { ZabPeer } from '../../core/zab/peer.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
+import type { Zxid } from '../../core/zxid.ts';
 import type { Disk } from '../../storage/log/disk.ts';
 import { explainDiskError } from '../../storage/log/errors.ts';
 import { segmentSeq } from '../../storage/log/journal/segment-header.ts';
@@ -30,6 +31,7 @@ import {
   peekEnsembleId,
   peekJournalId,
   readEnsembleId,
+  readFormerZxid,
   readJournalId,
   writeJournalId,
 } from '../../storage/replica/ensemble-file.ts';
@@ -38,6 +40,7 @@ import { Quarantine } from '../../storage/replica/quarantine.ts';
 import { readRepairRecord } from '../../storage/replica/repair/repair-record.ts';
 import { moveDamagedData } from '../../storage/replica/repair/repair-steps.ts';
 import { Replica } from '../../storage/replica/replica.ts';
+import { SnapshotKeeper } from '../../storage/replica/snapshot-keeper.ts';
 import {
   decideStart,
   EMPTY_START_STATE,
@@ -124,6 +127,14 @@ function recover(
   const quarantine = new Quarantine({ disk, ...config });
   const isDiverged = quarantine.open();
   const knownJournalId = moveDamagedData(disk, config) ?? readJournalId(disk, config);
+  const keeper = new SnapshotKeeper({
+    disk,
+    snapshotDirectory: snapshotDirectoryOf(config),
+    days: config.keys['picket.history.days'],
+    segmentBytes: config.journal.segmentBytes,
+    clock,
+    log,
+  });
   const opened = Store.open({
     disk,
     dataDir: config.dataDir,
@@ -142,8 +153,10 @@ function recover(
     snapshotLogBytesMin,
     defer: (run) => clock.afterIteration(run),
     timers: clock,
+    keeper,
   });
   const { store, history, members } = opened;
+  if (isDiverged) keeper.reject(store.journal.confirmedSnapshots);
   const hasTransactions = (history.entries.at(-1)?.zxid ?? history.base) > 0;
   const state = readStartState(disk, config, { ...history, hasTransactions, members });
   const decision = decideOrRefuse(config, state);
@@ -166,11 +179,15 @@ function recover(
       `${config.file} has no server lines, so this server leaves the ensemble of ` +
         `${formatServers(formerVoters)} and runs standalone under a new ensemble id`,
     );
-    leaveEnsemble(disk, config.dataDir, journal, incarnation.slice(0, ENSEMBLE_ID_DIGITS));
+    const id = incarnation.slice(0, ENSEMBLE_ID_DIGITS);
+    leaveEnsemble(disk, config.dataDir, journal, id, store.journal.last);
   }
+  const ensemble = readEnsembleId(disk, config.dataDir, journal, log);
+  keeper.setEnsemble(ensemble, readFormerZxid(disk, config.dataDir));
+  keeper.start(() => store.snapshotBytes);
   return {
     ...opened,
-    ensemble: readEnsembleId(disk, config.dataDir, journal, log),
+    ensemble,
     journal,
     isBootstrapping: state.hasBootstrapMarker && !state.isRepairing,
     decision,
@@ -213,8 +230,14 @@ export function readDamagedData({ config, disk, log }: PeerRuntimeOptions): Load
  * Under its old id, a server that has run standalone could return with the higher epoch, win an
  * election and erase what its ensemble has committed meanwhile.
  */
-function leaveEnsemble(disk: Disk, dataDir: string, journalId: string, id: string): void {
-  const text = formatEnsembleFile({ id, isSettled: true, epoch: 0 }, journalId);
+function leaveEnsemble(
+  disk: Disk,
+  dataDir: string,
+  journalId: string,
+  id: string,
+  formerZxid: Zxid,
+): void {
+  const text = formatEnsembleFile({ id, isSettled: true, epoch: 0, formerZxid }, journalId);
   writeStateFileSync(disk, dataDir, ENSEMBLE_FILE_NAME, text);
   // Last, so that an interrupted start makes the same decision again.
   if (disk.listSync(dataDir).includes(VOTERS_FILE_NAME))

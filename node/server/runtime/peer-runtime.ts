@@ -460,6 +460,7 @@ export class PeerRuntime {
         // Each new connection resends the last vote. Discard the votes sent before the ensemble id
         // was settled, because a server of another ensemble would count them.
         if (output.ensemble.isSettled) this.net?.election.forgetSentVotes();
+        this.repair.store?.keeper?.setEnsemble(output.ensemble);
         return this.ensembleFile.store(
           formatEnsembleFile(output.ensemble, this.journalId),
           output.token,

@@ -38,6 +38,12 @@ export interface DiskFile {
   closeSync(): void;
 }
 
+export interface EntryStat {
+  readonly isDirectory: boolean;
+  readonly bytes: number;
+  readonly modifiedMs: number;
+}
+
 export interface Disk {
   /** The sorted names of the regular files in a directory; empty if it does not exist. */
   listSync(directory: string): string[];
@@ -51,11 +57,19 @@ export interface Disk {
   syncDirectorySync(directory: string): void;
   /** Free space for this user, ignoring quotas. Infinity if the file system does not report it. */
   freeBytesSync(directory: string): number;
+  /** The size of the file system. Infinity if it does not report it. */
+  totalBytesSync(directory: string): number;
+  /** Does not follow a symlink. Null after any error. */
+  statSync(path: string): EntryStat | null;
   /** Whether the file system rewrites its metadata trees even for a block that is overwritten. */
   isCopyOnWriteSync?(directory: string): boolean;
 
   list(directory: string, done: (error: Error | null, names: string[]) => void): void;
   open(path: string, mode: OpenMode, done: FileDone): void;
+  /** The parent must exist. It is not flushed. */
+  makeDirectory(directory: string, done: Done): void;
+  /** Sets a file's modification time in the background, and ignores errors. */
+  setModified?(path: string, timeMs: number): void;
   rename(from: string, to: string, done: Done): void;
   remove(path: string, done: Done): void;
   syncDirectory(directory: string, done: Done): void;

@@ -185,7 +185,8 @@ export function directoryBytes(directory: string): number {
   let bytes = 0;
   for (const name of fs.readdirSync(directory)) {
     // A file may be removed after the listing.
-    bytes += fs.statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0;
+    const stats = fs.lstatSync(path.join(directory, name), { throwIfNoEntry: false });
+    if (stats?.isFile()) bytes += stats.size;
   }
   measuredBytes.set(directory, bytes);
   return bytes;

@@ -4,14 +4,25 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { deflateRaw } from 'node:zlib';
+import { attempt } from '../../common/formats/optional-files.ts';
 import { errorCode } from '../../core/system-error.ts';
-import type { Disk, DiskFile, Done, FileDone, OpenMode, Permissions, ReadDone } from './disk.ts';
+import type {
+  Disk,
+  DiskFile,
+  Done,
+  EntryStat,
+  FileDone,
+  OpenMode,
+  Permissions,
+  ReadDone,
+} from './disk.ts';
 import { trackDirectoryLock } from './disk-stalls.ts';
 import { detectFileSystem } from './file-system.ts';
 import {
   createPrivateFile,
   findOwnerToInherit,
   makePrivateDirectory,
+  PRIVATE_DIRECTORY_MODE,
   PRIVATE_FILE_MODE,
   privateMode,
 } from './private-files.ts';
@@ -103,6 +114,17 @@ export class OsDisk implements Disk {
     return Number.POSITIVE_INFINITY;
   }
 
+  totalBytesSync(directory: string): number {
+    const stats = attempt(() => fs.statfsSync(directory));
+    return stats?.blocks ? stats.blocks * stats.bsize : Number.POSITIVE_INFINITY;
+  }
+
+  statSync(file: string): EntryStat | null {
+    const stats = attempt(() => fs.lstatSync(file, { throwIfNoEntry: false }));
+    if (stats === undefined) return null;
+    return { isDirectory: stats.isDirectory(), bytes: stats.size, modifiedMs: stats.mtimeMs };
+  }
+
   isCopyOnWriteSync(directory: string): boolean {
     return COPY_ON_WRITE_TYPES.includes(detectFileSystem(directory));
   }
@@ -126,8 +148,22 @@ export class OsDisk implements Disk {
     });
   }
 
+  makeDirectory(directory: string, done: Done): void {
+    const owner = findOwnerToInherit(path.dirname(directory));
+    const finish: Done = (error) => {
+      if (error !== null || owner === null) done(error);
+      else fs.lchown(directory, ...owner, () => done(null));
+    };
+    const mode = privateMode(directory, PRIVATE_DIRECTORY_MODE);
+    fs.mkdir(directory, mode, trackDirectoryLock(directory, finish));
+  }
+
+  setModified(file: string, timeMs: number): void {
+    fs.utimes(file, new Date(timeMs), new Date(timeMs), () => {});
+  }
+
   rename(from: string, to: string, done: Done): void {
-    fs.rename(from, to, trackDirectoryLock(to, done));
+    fs.rename(from, to, trackDirectoryLock(from, trackDirectoryLock(to, done)));
   }
 
   remove(file: string, done: Done): void {

@@ -10,7 +10,7 @@ import { listAncestors } from './denied-access.ts';
 import type { Permissions } from './disk.ts';
 
 export const PRIVATE_FILE_MODE = 0o640;
-const PRIVATE_DIRECTORY_MODE = 0o750;
+export const PRIVATE_DIRECTORY_MODE = 0o750;
 const GROUP_WRITE = 0o020;
 const OTHER_WRITE = 0o002;
 const SETGID = 0o2000;

@@ -20,6 +20,7 @@ import {
 } from '../log/layout.ts';
 import { lockDirectories } from '../log/lock/lock-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
+import { keptDirectoryOf } from '../log/snapshots/kept-names.ts';
 
 const PREFIX = `${SET_ASIDE_NAME}.`;
 
@@ -54,6 +55,10 @@ export function setAside({ dataDir, dataLogDir }: DataDirs): MovedData {
   if (containsData(snapshots) && !containsData(journal) && !wasSetAside(journal)) {
     throw new JournalMissingError(journal, snapshots);
   }
+  const kept = new OsDisk().statSync(keptDirectoryOf(snapshots))
+    ? [keptDirectoryOf(snapshots)]
+    : [];
+  const listKeptFolder = (source: string): string[] => (source === snapshots ? kept : []);
   // In this order, an interrupted run cannot let the server vote with partial data. The bootstrap
   // marker goes first because it would give an empty server a vote. The snapshots go last because
   // the server refuses to start with snapshots but no journal.
@@ -62,14 +67,16 @@ export function setAside({ dataDir, dataLogDir }: DataDirs): MovedData {
     journal,
     ...[ENSEMBLE_FILE_NAME, SUPERSEDED_FILE_NAME, VOTERS_FILE_NAME, DIVERGED_NAME].map(dataPath),
     snapshots,
-  ].filter(containsData);
+  ].filter((it) => containsData(it) || listKeptFolder(it).length > 0);
   const moves = sources.map((source) => ({ source, movesContentsOnly: isLinkOrMount(source) }));
   const parents = moves.map(({ source, movesContentsOnly }) =>
     movesContentsOnly ? source : path.dirname(source),
   );
   const name = findUnusedName(parents);
   for (const { source, movesContentsOnly } of moves) {
-    const entries = movesContentsOnly ? listDataFiles(source) : [source];
+    const entries = movesContentsOnly
+      ? [...listKeptFolder(source), ...listDataFiles(source)]
+      : [source];
     for (const entry of entries) moveInto(path.join(path.dirname(entry), name), entry);
   }
   const targets = [...new Set(parents)].map((parent) => path.join(parent, name));

@@ -129,12 +129,18 @@ export function readOrigin(
   };
 }
 
+/** The last transaction of the ensemble that this server left to run standalone; otherwise 0. */
+export function readFormerZxid(disk: Disk, dataDir: string): Zxid {
+  const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
+  return Number(fieldOf(lines, 'formerZxid')) || 0;
+}
+
 export function formatEnsembleFile(
-  ensemble: EnsembleId,
+  ensemble: EnsembleId & { readonly formerZxid?: Zxid },
   journalId: string,
   origin?: RecoveryOrigin,
 ): string {
-  const { id, isSettled, epoch, restore } = ensemble;
+  const { id, isSettled, epoch, restore, formerZxid } = ensemble;
   const { previousIds } = origin ?? ensemble;
   const comment =
     '# The ensemble to which this data belongs. To join another one: picket set-aside';
@@ -145,6 +151,7 @@ export function formatEnsembleFile(
     ...(previousIds === undefined ? [] : [`previousIds=${previousIds.join()}`]),
     ...(origin === undefined ? [] : formatOrigin(origin)),
     ...(restore ? [`backup=${restore.backup}`, `replacedIds=${restore.replacedIds.join()}`] : []),
+    ...(formerZxid ? [`formerZxid=0x${formerZxid.toString(16)}`] : []),
     `journal=${journalId}`,
   ]);
 }

@@ -36,6 +36,7 @@ import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
 import { writeSnapshot } from '../log/snapshots/snapshot-writer.ts';
 import { type Append, AppendBatcher, type AppendBatcherOptions } from './append-batcher.ts';
 import { RecoveredTree } from './recovered-tree.ts';
+import type { SnapshotKeeper } from './snapshot-keeper.ts';
 import { SnapshotHeldError, SnapshotThrottle } from './snapshot-throttle.ts';
 
 export interface StoreOptions extends Pick<AppendBatcherOptions, 'onProgress'> {
@@ -59,6 +60,8 @@ export interface StoreOptions extends Pick<AppendBatcherOptions, 'onProgress'> {
   /** Schedules `run` after the I/O of this event-loop iteration. */
   readonly defer: (run: () => void) => void;
   readonly timers: Timers;
+  /** Without it, replaced snapshots are deleted. */
+  readonly keeper?: SnapshotKeeper | undefined;
   /** The append with this token and all earlier ones are durable. */
   readonly onDurable: (token: number) => void;
 }
@@ -80,6 +83,7 @@ const BACKLOG_MAX = 2000;
 export class Store {
   private readonly options: StoreOptions;
   readonly journal: Journal;
+  readonly keeper: SnapshotKeeper | undefined;
   /** Recovery skipped a damaged snapshot. */
   readonly hasSkippedSnapshot: boolean;
   /** Recovery skipped damage in a part of the journal that it did not need. */
@@ -89,7 +93,8 @@ export class Store {
   private committed = (): Zxid => 0;
   private readonly appends: AppendBatcher;
   private readonly throttle: SnapshotThrottle;
-  private snapshotBytes: number;
+  /** The size of the newest snapshot. */
+  snapshotBytes: number;
   /** Logged while the last snapshot was being written. It precedes the record, but is not covered. */
   private lagBytes = 0;
   /** The segment during which the free space was last checked. */
@@ -137,6 +142,8 @@ export class Store {
       },
     });
     this.snapshotBytes = snapshotBytes;
+    this.keeper = options.keeper;
+    this.keeper?.reject(journal.confirmedSnapshots.filter((it) => it > recovered.snapshotZxid));
     this.throttle = new SnapshotThrottle(options.timers);
   }
 
@@ -146,6 +153,7 @@ export class Store {
     const { summaries } = options.metrics;
     const startMs = performance.now();
     const recoveredTree = new RecoveredTree(options.disk, snapshotDirectoryOf(options));
+    const { keeper } = options;
     const journalOptions: JournalOptions = {
       disk: options.disk,
       directory: journalDirectoryOf(options),
@@ -158,6 +166,8 @@ export class Store {
       ...options.journal,
       onFailed: options.onFailed,
       onFull: options.onFull,
+      onAllocate: () => keeper?.makeSpace(),
+      ...(keeper && { retire: (...args) => keeper.retire(...args) }),
       onBatch: (report) => {
         recordBatchMetrics(options.metrics, report);
         if (report.records > 0) store.marks.onWritten();
@@ -246,6 +256,7 @@ export class Store {
     const { disk, dataDir, dataLogDir, journal } = this.options;
     const { segmentBytes } = journal;
     const snapshotBytes = Math.min(this.snapshotBytes + uncovered.writtenBytes, tree.memoryBytes);
+    this.keeper?.makeSpace(2 * uncovered.allocatedBytes);
     const space = { freeBytes: disk.freeBytesSync(dataLogDir), snapshotBytes, segmentBytes };
     if (!isSnapshotUrgent(uncovered, space)) return false;
     // A snapshot that does not fit would only halt the server sooner.
@@ -298,6 +309,7 @@ export class Store {
   /** Appends a record that does not come from the Zab core. `done` runs once it is durable. */
   log(record: JournalRecord, committed: Zxid, done: () => void): void {
     this.appends.flush();
+    if (record.type === 'snapshot') this.keeper?.approve(this.journal.confirmedSnapshots);
     this.pendingRecords += 1;
     this.journal.append([record], committed, () => {
       this.pendingRecords -= 1;
@@ -308,6 +320,7 @@ export class Store {
   /** Whether disk space is low. Only a snapshot frees space, as it lets old segments be purged. */
   get isLowOnSpace(): boolean {
     const { disk, dataDir, dataLogDir, journal } = this.options;
+    this.keeper?.makeSpace();
     const freeBytes = Math.min(disk.freeBytesSync(dataDir), disk.freeBytesSync(dataLogDir));
     return isSpaceLow({ ...journal, freeBytes, snapshotBytes: this.snapshotBytes });
   }
@@ -332,13 +345,16 @@ export class Store {
       onProgress: (nodes) => onProgress(nodes / tree.nodeCount),
     };
     this.throttle.hold(COPYING);
-    this.startCopy = () =>
+    this.startCopy = () => {
+      this.keeper?.approve(this.journal.confirmedSnapshots);
+      this.keeper?.makeSpace(tree.memoryBytes);
       this.writeWalk(tree.startWalk(), source, (error) => {
         this.hasUnusedSnapshots ||= error === null;
         if (!isCanceled) this.throttle.release(COPYING);
         if (this.isClosed || error === CANCELED_ERROR) return;
         if (!isCanceled || error !== null) done(error);
       });
+    };
     this.advanceCopies();
     return () => {
       isCanceled = true;
@@ -390,6 +406,7 @@ export class Store {
     const startMs = performance.now();
     this.activeSnapshots += 1;
     this.startedSnapshots += 1;
+    const stamp = this.keeper?.stamp(walk.zxid);
     writeSnapshot(
       disk,
       snapshotDirectoryOf(this.options),
@@ -400,6 +417,7 @@ export class Store {
         if (report !== null) {
           this.snapshotBytes = report.bytes;
           this.lagBytes = 0;
+          stamp?.();
           metrics.summaries.snapshottime.record(Math.floor(performance.now() - startMs));
           log.info('wrote a snapshot', {
             zxid: formatZxid(report.zxid),
@@ -422,6 +440,7 @@ export class Store {
   abandon(): void {
     this.isClosed = true;
     this.isAbandoned = true;
+    this.keeper?.stop();
     this.marks.stop();
     this.journal.abandon();
   }
@@ -432,6 +451,7 @@ export class Store {
    */
   close(done: () => void): void {
     this.isClosed = true;
+    this.keeper?.stop();
     this.marks.stop();
     this.throttle.hold(CLOSED_ERROR.message);
     this.appends.flush();

@@ -80,7 +80,12 @@ class Data:
         for entry in self.entries():
             # A link or mount point stays, so that new data is written to the same disk.
             is_elsewhere = (entry.is_symlink() or entry.is_mount()) and not entry.is_file()
-            entries += _data_files(entry) if keeps_links and is_elsewhere else [entry]
+            if not (keeps_links and is_elsewhere):
+                entries.append(entry)
+                continue
+            if entry.name == 'snapshots' and os.path.lexists(entry / 'history'):
+                entries.append(entry / 'history')
+            entries += _data_files(entry)
         names = (f'{ASIDE}.{number}' for number in itertools.count(1))
         name = next(it for it in names
                     if not any(os.path.lexists(entry.parent / it) for entry in entries))

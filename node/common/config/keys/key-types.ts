@@ -70,7 +70,7 @@ export interface KeyRow<T = unknown> extends Options {
 }
 
 interface IntegerOptions {
-  readonly unit?: 'milliseconds' | 'bytes';
+  readonly unit?: 'milliseconds' | 'bytes' | 'days';
   /** The meaning of 0, such as `for no limit`. */
   readonly zero?: string;
   /** The disk block size, of which the value must be a multiple. */

@@ -58,6 +58,7 @@ export const PICKET_KEYS = {
     unit: 'milliseconds',
     zero: 'for no scrubbing',
   }),
+  'picket.history.days': integer(31, { min: 0, max: 366, unit: 'days' }),
   'picket.journal.segmentBytes': integer(SEGMENT_BYTES_DEFAULT, {
     min: 65_536,
     // Recovery holds entire segments in memory, and must fit on a 1 GB board.

@@ -16,7 +16,7 @@ import type { Zxid } from '../../../core/zxid.ts';
 import type { DiskFile, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
-import { filterSnapshots, type JournalEnd } from '../snapshots/snapshot-format.ts';
+import { type JournalEnd, snapshotName, snapshotZxid } from '../snapshots/snapshot-format.ts';
 import type { BlockLayout } from './batch.ts';
 import { EndMarkWriter } from './end-mark.ts';
 import type { FileRemover } from './file-remover.ts';
@@ -66,6 +66,15 @@ export interface JournalOptions extends JournalLocation {
    * Called at most once. Without this handler, a full disk is an ordinary failure.
    */
   readonly onFull?: (error: Error) => void;
+  /** Called before a new segment needs disk space. */
+  readonly onAllocate?: () => void;
+  /** Takes an obsolete snapshot out of its directory, or else leaves it to `remove`. */
+  readonly retire?: (
+    zxid: Zxid,
+    isDamaged: boolean,
+    remove: (done: Done) => void,
+    done: Done,
+  ) => void;
   readonly onBatch?: (report: BatchReport) => void;
   /** The size of a segment file, a multiple of the block size. */
   readonly segmentBytes?: number;
@@ -139,8 +148,8 @@ export class Journal {
     this.options = options;
     this.segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.batchBytesMax = options.batchBytesMax ?? BATCH_BYTES_MAX;
-    const { disk, directory, sid, newSeed } = options;
-    const files = { disk, directory, sid, newSeed, segmentBytes: this.segmentBytes };
+    const { disk, directory, sid, newSeed, onAllocate } = options;
+    const files = { disk, directory, sid, newSeed, onAllocate, segmentBytes: this.segmentBytes };
     const onNextFailed = (error: Error): void => this.onNextSegmentFailed(error);
     this.segments = new SegmentWriter({ ...files, ...blockLayoutOf(options), onNextFailed }, start);
     this.marks = new EndMarkWriter(start.markFile);
@@ -183,6 +192,12 @@ export class Journal {
     const { snapshots } = this.written.state;
     const { precedingZxid } = this.segments;
     return snapshots.filter((zxid) => zxid >= precedingZxid || zxid === snapshots.at(-1));
+  }
+
+  /** The recorded snapshots, except a leader's that may hold uncommitted transactions. */
+  get confirmedSnapshots(): readonly Zxid[] {
+    const { snapshots, confirmed } = this.accepted.state;
+    return snapshots.filter((zxid) => zxid <= confirmed);
   }
 
   get sealedZxid(): Zxid {
@@ -331,17 +346,21 @@ export class Journal {
   }
 
   private removeSnapshots(isObsolete: (zxid: Zxid) => boolean, done: Done): void {
-    const { disk, snapshotDirectory } = this.options;
+    const { disk, snapshotDirectory, retire } = this.options;
     disk.list(snapshotDirectory, (listError, all) => {
-      const names = filterSnapshots(all, isObsolete);
+      const zxids = all.flatMap((name) => snapshotZxid(name) ?? []).filter(isObsolete);
       const removeNext: Done = (error) => {
-        const name = names.shift();
+        const zxid = zxids.shift();
         const hasEnded = this.phase === 'failed' || this.phase === 'closed';
-        if (error !== null || name === undefined || hasEnded) return done(error);
-        this.remover.remove(path.join(snapshotDirectory, name), (removeError) => {
+        if (error !== null || zxid === undefined || hasEnded) return done(error);
+        const file = path.join(snapshotDirectory, snapshotName(zxid));
+        const remove = (next: Done): void => this.remover.remove(file, next);
+        const onRemoved: Done = (removeError) => {
           if (removeError !== null) return done(removeError);
           disk.syncDirectory(snapshotDirectory, removeNext);
-        });
+        };
+        if (retire === undefined) remove(onRemoved);
+        else retire(zxid, this.remover.damaged.has(file), remove, onRemoved);
       };
       removeNext(listError);
     });

@@ -33,6 +33,8 @@ export interface SegmentPoolOptions {
   readonly disk: CallbackDisk;
   readonly directory: string;
   readonly segmentBytes: number;
+  /** Called before a new file needs disk space. */
+  readonly onAllocate?: (() => void) | undefined;
 }
 
 type Step = (done: Done) => void;
@@ -163,6 +165,7 @@ export class SegmentPool {
   private createZeroFilled(seq: number, bytes: number, done: FileDone): void {
     const { disk, directory } = this.options;
     const temporary = path.join(directory, segmentName(seq) + TEMPORARY_SUFFIX);
+    this.options.onAllocate?.();
     // Check for space first, or a restart loop would wear out a full disk with failing writes.
     const isFull = (disk.freeBytes?.(directory) ?? bytes) < bytes;
     if (isFull) return done(new DiskFullError(temporary), null);

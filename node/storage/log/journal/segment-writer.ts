@@ -22,7 +22,7 @@ import { type FoldState, lastZxidOf } from './fold.ts';
 import type { SegmentInfo } from './journal-reader.ts';
 import { type RecordBody, recordKey } from './record.ts';
 import { beginBody, buildSealedBlock, buildSegment, sealedBlockOffset } from './segment-image.ts';
-import { SegmentPool } from './segment-pool.ts';
+import { SegmentPool, type SegmentPoolOptions } from './segment-pool.ts';
 import type { Seal } from './segment-reader.ts';
 
 /** The reusable batch buffer grows in these steps. Above its limit, batches are allocated singly. */
@@ -36,7 +36,7 @@ const LARGE_BATCH_BLOCKS = 8;
 /** A small batch that grows a file also preallocates this many blocks. */
 const PREALLOCATED_BLOCKS = 64;
 
-export interface SegmentWriterOptions extends BlockLayout {
+export interface SegmentWriterOptions extends BlockLayout, Pick<SegmentPoolOptions, 'onAllocate'> {
   readonly disk: Disk;
   readonly directory: string;
   readonly sid: number;

@@ -41,8 +41,12 @@ export interface DiskSpace {
 }
 
 /** If so, only the newest snapshot and the journal after it are kept. */
-export function isSpaceLow({ freeBytes, snapshotBytes, segmentBytes }: DiskSpace): boolean {
-  return freeBytes < 2 * snapshotBytes + HEADROOM_SEGMENTS * segmentBytes;
+export function isSpaceLow(space: DiskSpace): boolean {
+  return space.freeBytes < neededSpaceBytes(space);
+}
+
+export function neededSpaceBytes(sizes: Omit<DiskSpace, 'freeBytes'>): number {
+  return 2 * sizes.snapshotBytes + HEADROOM_SEGMENTS * sizes.segmentBytes;
 }
 
 /**

@@ -110,13 +110,14 @@ function planDaily({ directory, fileName }: Destination, options: BackupOptions)
 
 /**
  * Without space, the default backups give way, oldest first: only those that the new backup would
- * supersede anyway, and never the ensemble's latest.
+ * supersede anyway, and never the ensemble's latest. Kept snapshots go before any of them.
  */
 async function takeOrSkip(
   take: () => Promise<Backup>,
-  { directory }: Destination,
+  destination: Destination,
   data: DataDirs,
 ): Promise<Backup> {
+  const { directory } = destination;
   for (;;) {
     try {
       const backup = await take();
@@ -133,6 +134,7 @@ async function takeOrSkip(
         const remedy = `Free up space, or ${ELSEWHERE_REMEDY}`;
         throw new CommandError(`skipped the backup: ${error.problem}`, error.exitCode, remedy);
       }
+      if (destination.releaseHistory()) continue;
       fs.rmSync(path.join(directory, oldest));
       warn(`deleted ${oldest} early, because the disk is nearly full`);
     }

@@ -9,8 +9,11 @@ import {
   journalDirectoryOf,
   snapshotDirectoryOf,
 } from '../../../storage/log/layout.ts';
+import { OsDisk } from '../../../storage/log/os-disk.ts';
+import { releaseKept, releaseKeptIfEnough } from '../../../storage/log/snapshots/kept-space.ts';
 import { DEFAULT_DIRECTORY } from '../../management/board/backup-timer.ts';
 import { CommandError } from '../../management/command/command-error.ts';
+import { warn } from '../../management/command/report.ts';
 import { BACKUP_SUFFIX } from './backup-names.ts';
 
 const MIB = 1024 * 1024;
@@ -21,6 +24,8 @@ const RESERVE_SHARE = 1 / 20;
 
 /** The default backups come unasked, so they leave this much, or a tenth of a small disk. */
 const DEFAULT_RESERVE_BYTES = 1024 * MIB;
+
+const RELEASED_HISTORY = 'deleted old snapshots of the history, because the disk is nearly full';
 
 export class NoSpaceError extends CommandError {}
 
@@ -33,6 +38,8 @@ export class Destination {
   /** Neither on the data's file system nor on the root file system. */
   readonly isExternal: boolean;
   private readonly isOnDataDisk: boolean;
+  /** The server's snapshot directory, if it is on this file system. */
+  private readonly snapshots: string | null;
 
   /** `data` are the directories of this board's server, if it has one. Throws CommandError. */
   constructor(destination: string, data: DataDirs | null, allowsSameDisk: boolean) {
@@ -56,6 +63,8 @@ export class Destination {
     const dataDevices = data === null ? [] : dataDirectoriesOf(data).map(deviceOf);
     const device = findDeviceNumber(this.directory);
     this.isOnDataDisk = dataDevices.includes(device);
+    const snapshots = data && snapshotDirectoryOf(data);
+    this.snapshots = snapshots && deviceOf(snapshots) === device ? snapshots : null;
     this.isExternal = !this.isOnDataDisk && device !== findDeviceNumber('/');
     this.isDefault = target === DEFAULT_DIRECTORY && !this.isExternal;
     if (this.isOnDataDisk && !allowsSameDisk) {
@@ -81,7 +90,10 @@ export class Destination {
     const reserveBytes = this.isDefault
       ? Math.max(neededBytes + totalBytes, spareBytes)
       : neededBytes;
-    if (bavail * bsize >= remainingBytes + reserveBytes) return;
+    const missingBytes = remainingBytes + reserveBytes - bavail * bsize;
+    if (missingBytes <= 0) return;
+    if (this.snapshots !== null && releaseKeptIfEnough(new OsDisk(), this.snapshots, missingBytes))
+      return warn(RELEASED_HISTORY);
     const size = (bytes: number): string =>
       bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${(bytes / MIB).toFixed(1)} MiB`;
     throw new NoSpaceError(
@@ -90,6 +102,14 @@ export class Destination {
       ExitCode.snapshotIo,
       'Free up space. Old backups are deleted only after a new one is verified',
     );
+  }
+
+  /** Deletes all kept snapshots on this file system. Returns false if there were none. */
+  releaseHistory(): boolean {
+    const { snapshots } = this;
+    if (snapshots === null || releaseKept(new OsDisk(), snapshots, Infinity) === 0) return false;
+    warn(RELEASED_HISTORY);
+    return true;
   }
 }
 

@@ -21,6 +21,7 @@ import {
   snapshotDirectoryOf,
   VOTERS_FILE_NAME,
 } from '../../../storage/log/layout.ts';
+import { keptDirectoryOf } from '../../../storage/log/snapshots/kept-names.ts';
 import {
   type LocalServer,
   nameOfUser,
@@ -134,7 +135,7 @@ function listDataChecks(config: PeerConfig): AccessCheck[] {
       (name): AccessCheck => [path.join(dataDir, name), R_OK],
     ),
     ...filesIn(journal, R_OK | W_OK),
-    ...filesIn(snapshots, R_OK),
+    ...filesIn(snapshots, R_OK).filter(([file]) => file !== keptDirectoryOf(snapshots)),
   ];
 }
 

@@ -10,6 +10,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
 import { type EnsembleId, isEnsembleIdText } from '../../../core/zab/identity.ts';
 import type { JournalRecord } from '../../../core/zab/journal-record.ts';
 import { isReconfiguration } from '../../../core/zab/membership/configuration.ts';
@@ -30,7 +31,14 @@ import {
   VOTERS_FILE_NAME,
 } from '../../../storage/log/layout.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
-import { findUnusedName, listDataFiles, setAside } from '../../../storage/offline/set-aside.ts';
+import { keptDirectoryOf } from '../../../storage/log/snapshots/kept-names.ts';
+import { readKept, releaseKeptIfEnough } from '../../../storage/log/snapshots/kept-space.ts';
+import {
+  findUnusedName,
+  isLinkOrMount,
+  listDataFiles,
+  setAside,
+} from '../../../storage/offline/set-aside.ts';
 import {
   formatEnsembleFile,
   readJournalId,
@@ -85,6 +93,9 @@ export function copyData(config: PeerConfig): string {
   removeStaging();
   const bytes = copies.reduce((sum, { file }) => sum + fs.statSync(file).size, 0);
   const neededBytes = bytes + HEADROOM_SEGMENTS * config.journal.segmentBytes;
+  const snapshots = snapshotDirectoryOf(config);
+  if (disk.statSync(snapshots)?.isDirectory && !isLinkOrMount(snapshots))
+    releaseKeptIfEnough(disk, snapshots, neededBytes - disk.freeBytesSync(dataDir));
   if (disk.freeBytesSync(dataDir) < neededBytes) {
     const size = `${Math.ceil(neededBytes / 2 ** 20)} MiB`;
     const problem = `a copy of the data needs ${size} in ${dataDir}`;
@@ -100,6 +111,7 @@ export function copyData(config: PeerConfig): string {
       copy.syncSync();
       copy.closeSync();
     }
+    attempt(() => linkKept(snapshots, path.join(staging, SNAPSHOTS_NAME)));
     for (const folder of folders) disk.syncDirectorySync(folder);
     fs.renameSync(staging, target);
     disk.syncDirectorySync(dataDir);
@@ -160,6 +172,14 @@ export function ensembleOf({ ensembleId: id, epoch, isRestore }: RecoveryPlan): 
 /** Whether the plan's members are stored in the journal. If not, those in zoo.cfg are in force. */
 export function areMembersInJournal(config: PeerConfig, { members }: RecoveryPlan): boolean {
   return config.reconfigEnabled && isReconfiguration(parseConfigVersion(members));
+}
+
+/** The recovered ensemble deletes its predecessor's kept snapshots. Hard links need no space. */
+function linkKept(from: string, to: string): void {
+  for (const { file, name } of readKept(disk, from)) {
+    disk.makeDirectorySync(keptDirectoryOf(to));
+    fs.linkSync(file, path.join(keptDirectoryOf(to), name));
+  }
 }
 
 function decodePlan(text: string): RecoveryPlan | null {
