@@ -34,6 +34,17 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     await harness.done((done) => file.close(done));
   });
 
+  check('moves a file into a new directory, and tells the two apart', async (harness) => {
+    const { disk } = harness;
+    const file = disk.openSync(harness.path('a'), 'create');
+    file.writeSync([bytes('abc')], 0);
+    file.closeSync();
+    await harness.done((done) => disk.makeDirectory(harness.path('d'), done));
+    await harness.done((done) => disk.rename(harness.path('a'), harness.path('d/b'), done));
+    const [a, d, b] = ['a', 'd', 'd/b'].map((name) => disk.statSync(harness.path(name)));
+    assert.deepEqual([a, d?.isDirectory, b?.isDirectory, b?.bytes], [null, true, false, 3]);
+  });
+
   check('deflated data inflates to the original', async (harness) => {
     for (const length of [0, 1, 100_000]) {
       const input = Buffer.alloc(length, 'a znode and another one, ');

@@ -7,6 +7,7 @@ import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import { Scrubber } from '../../../node/storage/replica/scrub/scrubber.ts';
+import { SnapshotKeeper } from '../../../node/storage/replica/snapshot-keeper.ts';
 import { type OpenedStore, Store } from '../../../node/storage/replica/store.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
 import { create, header, TreeDriver } from '../tree/tree-driver.ts';
@@ -19,6 +20,7 @@ const DEFAULTS = {
   isPacked: false,
   segmentBytes: 128 * 1024,
   snapshotLogBytesMin: Number.POSITIVE_INFINITY,
+  days: 0,
 };
 
 export class ScrubbedStore {
@@ -28,6 +30,7 @@ export class ScrubbedStore {
   readonly store: Store;
   readonly tree: DataTree;
   readonly scrubber: Scrubber;
+  readonly keeper: SnapshotKeeper;
   /** The `event` fields of the log. */
   readonly events: unknown[] = [];
   /** The messages of the log's errors, of which only some have an event. */
@@ -58,6 +61,8 @@ export class ScrubbedStore {
       this.scrubber.stop();
     };
     this.disk = disk;
+    const snapshotDirectory = '/data/snapshots';
+    this.keeper = new SnapshotKeeper({ ...settings, disk, snapshotDirectory, clock, log });
     this.opened = Store.open({
       ...config,
       disk,
@@ -73,9 +78,11 @@ export class ScrubbedStore {
       newSeed: undefined,
       defer: (run) => run(),
       timers: clock,
+      keeper: this.keeper,
     });
     const { store, tree } = this.opened;
     this.store = store;
+    this.keeper.start(() => store.snapshotBytes);
     this.tree = tree;
     const servedTree = (): DataTree | null => (this.isServing ? tree : null);
     this.scrubber = new Scrubber({ config, disk, clock, log, store, servedTree, stateFiles: [] });

@@ -8,7 +8,14 @@
  */
 import { deflateRawSync } from 'node:zlib';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { Disk, DiskFile, Done, OpenMode, ReadDone } from '../../../node/storage/log/disk.ts';
+import type {
+  Disk,
+  DiskFile,
+  Done,
+  EntryStat,
+  OpenMode,
+  ReadDone,
+} from '../../../node/storage/log/disk.ts';
 import { SimCrash, SimFile, simError } from './sim-file.ts';
 import { Inode, SECTOR_BYTES, SimDirectory } from './sim-inode.ts';
 
@@ -216,8 +223,11 @@ export class SimDisk implements Disk {
       const inode = this.inode(from);
       const [directory, fromName] = this.locate(from);
       const [target, toName] = this.locate(to);
-      if (directory !== target) throw simError('EXDEV', to);
-      directory.change({ type: 'rename', from: fromName, to: toName, inode });
+      if (directory === target)
+        return directory.change({ type: 'rename', from: fromName, to: toName, inode });
+      // Power loss may keep either half of a move between directories.
+      directory.change({ type: 'unlink', name: fromName });
+      target.change({ type: 'link', name: toName, inode });
     });
     this.onRenamed?.(from, to);
   }
@@ -246,6 +256,22 @@ export class SimDisk implements Disk {
       for (const inode of files.values()) used += inode.size;
     }
     return this.capacityBytes - used;
+  }
+
+  totalBytesSync(): number {
+    return this.capacityBytes;
+  }
+
+  /** Files have no times. */
+  statSync(path: string): EntryStat | null {
+    if (this.directories.has(path)) return { isDirectory: true, bytes: 0, modifiedMs: 0 };
+    const slash = path.lastIndexOf('/');
+    const inode = this.directories.get(path.slice(0, slash))?.files.get(path.slice(slash + 1));
+    return inode === undefined ? null : { isDirectory: false, bytes: inode.size, modifiedMs: 0 };
+  }
+
+  makeDirectory(directory: string, done: Done): void {
+    this.submit(() => this.makeDirectorySync(directory), done);
   }
 
   open(path: string, mode: OpenMode, done: (e: Error | null, file: DiskFile | null) => void): void {

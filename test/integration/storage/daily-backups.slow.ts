@@ -140,7 +140,9 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
     const [, oldest, ...kept] = backups();
     assert.equal(kept.length, 2);
     sh(`fallocate -l 70M ${DIRECTORY}/${oldest}`);
-    assert.match(runTimer(), new RegExp(`deleted ${oldest} early`));
+    const history = 'card/data/snapshots/history';
+    sh(`mkdir ${history}; echo >${history}/0000000000000001-0-unknown.snap`);
+    assert.match(runTimer(), new RegExp(`deleted old snapshots.*deleted ${oldest} early`, 's'));
     assert.deepEqual(backups().slice(0, -1), [foreign, ...kept]);
 
     const latest = backups().at(-1);

@@ -83,6 +83,7 @@ export const COVERAGE_EVENTS = [
   'torn tail',
   'snapshot',
   'recovery from a snapshot',
+  'snapshot kept',
   'segment purged',
   'segment recycled',
   'halt',
@@ -146,6 +147,7 @@ export type CoverageEvent = (typeof COVERAGE_EVENTS)[number];
 const LOG_PREFIXES: readonly (readonly [string, CoverageEvent])[] = [
   ['warning: truncated a torn journal tail', 'torn tail'],
   ['wrote a snapshot', 'snapshot'],
+  ['keeps a snapshot', 'snapshot kept'],
   ['purges a segment', 'segment purged'],
   ['recycles a segment', 'segment recycled'],
   ['does not start', 'start refused'],

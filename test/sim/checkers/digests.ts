@@ -1,11 +1,12 @@
 /**
  * Trees are equal at equal zxids. Each board's tree is sampled after recovery, after a snapshot
  * from the leader, periodically and at the end. The reference, including sessions, is a replay of
- * the committed transactions on an empty tree.
+ * the committed transactions on an empty tree. Only committed states are kept as history.
  */
 import { crc32 } from 'node:zlib';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
-import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { counterOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { readKept } from '../../../node/storage/log/snapshots/kept-space.ts';
 import type { AppliedTxn } from '../../../node/storage/replica/replica.ts';
 import { decodeCached } from '../../../node/tools/lab/checkers/attribution.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
@@ -45,6 +46,7 @@ export class Digests implements Checker {
 
   finish(): void {
     for (const board of this.boards.values()) this.takeSample(board);
+    for (const board of this.boards.values()) this.checkKept(board);
     const tree = new DataTree();
     for (const entry of this.agreement.committed) {
       const { header, txn } = decodeCached(entry);
@@ -52,6 +54,13 @@ export class Digests implements Checker {
       const sample = this.samples.get(header.zxid);
       if (sample !== undefined)
         expectEqual(header.zxid, sample, computeFingerprint(tree), 'a replay');
+    }
+  }
+
+  private checkKept({ sid, drive }: SimBoard): void {
+    for (const { zxid, name } of readKept(drive.disk, '/data/snapshots')) {
+      if (counterOf(zxid) > 0 && this.agreement.indexOfZxid(zxid) < 0)
+        throw new Violation(RULE, `board ${sid} has kept ${name}, which was never committed`);
     }
   }
 

@@ -422,6 +422,7 @@ export class SimBoard {
     const drive = new SimDrive(this.host, prng, driveSettings);
     drive.disk.onRenamed = (from, to) => {
       if (to.endsWith('.spare')) log.note(sid, 'purges a segment');
+      if (to.includes('/history/')) log.note(sid, 'keeps a snapshot');
       if (from.endsWith('.spare')) log.note(sid, 'recycles a segment');
     };
     return drive;

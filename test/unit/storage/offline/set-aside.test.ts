@@ -68,6 +68,15 @@ function sharedCases(moveAside: (dirs: DataDirs) => Promise<unknown>): void {
     });
   }
 
+  it('moves the kept snapshots, also from behind a link and without other files', async () => {
+    const disk = dirsWith('1.snap', 'history/0.snap').dataDir;
+    const linked = dirsWith('journal/1.seg');
+    fs.symlinkSync(disk, path.join(linked.dataDir, 'snapshots'));
+    await expectMoves(linked, disk, ['history', '1.snap']);
+    const bare = dirsWith('snapshots/history/0.snap');
+    await expectMoves(bare, bare.dataDir, ['snapshots']);
+  });
+
   it('uses one unused number on all disks', async () => {
     const { dataDir } = dirsWith('snapshots/1.snap', 'set-aside.1/voters');
     const { dataLogDir } = dirsWith('journal/1.seg');
