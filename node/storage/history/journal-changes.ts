@@ -4,14 +4,15 @@ import { OpCode } from '../../core/request/op-code.ts';
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { CONTAINER_OWNER, ttlOwner } from '../../core/tree/owner.ts';
-import type { SingleTxn, TxnHeader } from '../../core/tree/txn.ts';
+import type { Data, SingleTxn, TxnHeader } from '../../core/tree/txn.ts';
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { StorageError } from '../log/errors.ts';
 import type { CommittedSink } from '../log/journal/replay.ts';
 import type { DataDirs } from '../log/layout.ts';
 import { readConfirmedJournal } from '../offline/picket-data.ts';
-import { type Change, detach, isInScope, type Scope } from './subtree.ts';
+import { keepValue, type ReadScope } from './read-scope.ts';
+import { type Change, isInScope } from './subtree.ts';
 
 /** A running server recycles segments under a reader, which then looks like damage. */
 const ATTEMPTS = 3;
@@ -21,7 +22,7 @@ export type SessionEnd = TxnHeader & { readonly kind: 'sessionEnd' };
 
 export interface JournalQuery {
   readonly directories: DataDirs;
-  readonly scope: Scope;
+  readonly scope: ReadScope;
   /** What the running server has applied, or 0. The journal records a commit only later. */
   readonly appliedZxid: Zxid;
   /** The transactions whose times are wanted. */
@@ -80,6 +81,7 @@ class ChangeCollector implements CommittedSink {
   readonly times = new Map<Zxid, number>();
   start: Zxid = 0;
   private readonly query: JournalQuery;
+  private readonly paths = new Set<string>();
 
   constructor(query: JournalQuery, wantsAll: boolean) {
     this.query = query;
@@ -106,15 +108,21 @@ class ChangeCollector implements CommittedSink {
       if (txn.paths === null) this.changes.push({ ...header, kind: 'sessionEnd' });
       for (const path of txn.paths ?? []) this.add(header, { type: OpCode.delete, path });
     } else if ('path' in txn && isInScope(txn.path, scope)) {
-      const change = toChange(header, txn);
+      const change = toChange(header, txn, scope);
       if (change !== null) this.changes.push(change);
+      scope.onZnodes?.(this.paths.add(txn.path).size);
     }
   }
 }
 
-function toChange(header: TxnHeader, txn: Extract<SingleTxn, { path: string }>): Change | null {
+function toChange(
+  header: TxnHeader,
+  txn: Extract<SingleTxn, { path: string }>,
+  scope: ReadScope,
+): Change | null {
   const { session, cxid, zxid, timeMs } = header;
   const head = { session, cxid, zxid, timeMs, path: txn.path };
+  const keep = (data: Data): Data => keepValue(scope, txn.path, data);
   switch (txn.type) {
     case OpCode.create:
     case OpCode.create2:
@@ -122,11 +130,11 @@ function toChange(header: TxnHeader, txn: Extract<SingleTxn, { path: string }>):
     case OpCode.createTtl: {
       const { acl, parentCversion } = txn;
       const owner = ownerOf(txn, session);
-      return { ...head, kind: 'create', data: detach(txn.data), acl, owner, parentCversion };
+      return { ...head, kind: 'create', data: keep(txn.data), acl, owner, parentCversion };
     }
     case OpCode.setData:
     case OpCode.reconfig:
-      return { ...head, kind: 'set', data: detach(txn.data), version: txn.version };
+      return { ...head, kind: 'set', data: keep(txn.data), version: txn.version };
     case OpCode.setAcl:
       return { ...head, kind: 'acl', acl: txn.acl, aversion: txn.aversion };
     case OpCode.delete:

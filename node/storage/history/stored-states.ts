@@ -3,13 +3,15 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { listOrEmpty, statOf } from '../../common/formats/optional-files.ts';
 import { initialRecord, SPECIAL_PATHS } from '../../core/tree/special-znodes.ts';
+import type { ZnodeRecord } from '../../core/tree/table/znode.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { readBackup } from '../apache/backup-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import { keptDirectoryOf, listKept } from '../log/snapshots/kept-names.ts';
 import { type SnapshotSink, snapshotZxid } from '../log/snapshots/snapshot-format.ts';
 import { loadSnapshotFile } from '../log/snapshots/snapshot-reader.ts';
-import { detach, isInScope, type Scope, type Subtree } from './subtree.ts';
+import { keepValue, type ReadScope } from './read-scope.ts';
+import { isInScope, type Scope, type Subtree } from './subtree.ts';
 
 export interface Moment {
   readonly zxid: Zxid;
@@ -52,16 +54,13 @@ export function initialSubtree(scope: Scope): Subtree {
 /** Rejects with a StorageError or a system error. */
 export async function loadSubtree(
   { source, file, zxid }: StoredState,
-  scope: Scope,
+  scope: ReadScope,
   onProgress: (fraction: number) => void,
 ): Promise<Subtree> {
   const subtree: Subtree = new Map();
   const sink: SnapshotSink = {
     addSession() {},
-    addNode(znode) {
-      if (isInScope(znode.path, scope))
-        subtree.set(znode.path, { ...znode, data: detach(znode.data) });
-    },
+    addNode: (znode) => addIfInScope(subtree, znode, scope),
     loader: skipOtherParents(scope),
   };
   if (source === 'backup') await readBackup(file, sink, onProgress);
@@ -70,6 +69,12 @@ export async function loadSubtree(
     loadSnapshotFile(new OsDisk(), file, zxid, sink, (bytes) => onProgress(bytes / size));
   }
   return subtree;
+}
+
+export function addIfInScope(subtree: Subtree, znode: ZnodeRecord, scope: ReadScope): void {
+  if (!isInScope(znode.path, scope)) return;
+  subtree.set(znode.path, { ...znode, data: keepValue(scope, znode.path, znode.data) });
+  scope.onZnodes?.(subtree.size);
 }
 
 /** Saves decoding the znodes whose parent is neither above nor below the scope's path. */

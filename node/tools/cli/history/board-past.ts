@@ -15,8 +15,9 @@ import {
   isInDataDirectory,
   readBackup,
 } from '../../../storage/apache/backup-file.ts';
-import { loadSubtree, type StoredState } from '../../../storage/history/stored-states.ts';
-import type { Scope } from '../../../storage/history/subtree.ts';
+import { type ReadScope, SharedValues } from '../../../storage/history/read-scope.ts';
+import { addIfInScope, type StoredState } from '../../../storage/history/stored-states.ts';
+import type { Scope, Subtree } from '../../../storage/history/subtree.ts';
 import { type State, Timeline } from '../../../storage/history/timeline.ts';
 import { type DataDirs, journalDirectoryOf } from '../../../storage/log/layout.ts';
 import { lockOwner } from '../../../storage/log/lock/lock-file.ts';
@@ -39,15 +40,18 @@ export interface PastOptions {
 export interface NamedBackup extends StoredState {
   /** It may be of another ensemble, whose zxids mean nothing here. */
   readonly isForeign: boolean;
+  readonly znodes: Subtree;
 }
 
 const MIB = 1024 * 1024;
 /** Reading any journal leaves about this much garbage. */
 const GROWTH_BYTES_MIN = 96 * MIB;
+/** What a znode costs without its value, mostly after the reading, when nothing checks the memory. */
+const ZNODE_BYTES = 2048;
 
 export class BoardPast {
   readonly directories: DataDirs;
-  private readonly scope: Scope;
+  private readonly scope: ReadScope;
   private readonly options: PastOptions;
   private readonly progress: Progress;
   private readonly ensembleId: string | null;
@@ -67,12 +71,15 @@ export class BoardPast {
       const remedy = 'run this command on a member of the ensemble';
       throw new CommandError(`${this.directories.dataLogDir} has no journal; ${remedy}`);
     }
-    this.scope = scope;
     this.options = options;
     this.progress = progress;
     this.ensembleId = peekEnsembleId(new OsDisk(), this.directories);
     const spareBytes = Math.min(os.freemem(), availableMemory() / 2);
-    this.rssBytesMax = process.memoryUsage.rss() + Math.max(GROWTH_BYTES_MIN, spareBytes / 2);
+    const growthBytes = Math.max(GROWTH_BYTES_MIN, spareBytes / 2);
+    this.rssBytesMax = process.memoryUsage.rss() + growthBytes;
+    const znodesMax = Math.min(growthBytes, v8.getHeapStatistics().heap_size_limit) / ZNODE_BYTES;
+    const onZnodes = (count: number): void => this.expectRoom(count <= znodesMax);
+    this.scope = { ...scope, onZnodes, values: new SharedValues() };
     // The server gets the CPU and the disk first, and the kernel kills this process before it.
     attempt(() => os.setPriority(os.constants.priority.PRIORITY_BELOW_NORMAL));
     attempt(() => fs.writeFileSync('/proc/self/oom_score_adj', '1000'));
@@ -91,11 +98,14 @@ export class BoardPast {
       throw new CommandError(`--backup: ${file} is not a backup; name a file of picket backup`);
     // Copying changes a file's time, and it may have been renamed.
     let lastChange = { mzxid: 0, mtime: Number.NaN };
+    const znodes: Subtree = new Map();
     const { dumpEndZxid: zxid, ensembleId } = await readBackup(
       file,
       {
         addSession() {},
-        addNode({ mzxid, mtime }) {
+        addNode: (znode) => {
+          const { mzxid, mtime } = znode;
+          addIfInScope(znodes, znode, this.scope);
           if (mzxid > lastChange.mzxid && mtime > 0) lastChange = { mzxid, mtime };
         },
       },
@@ -103,12 +113,12 @@ export class BoardPast {
     );
     const timeMs = listBackups([path.basename(file)])[0]?.timeMs || lastChange.mtime;
     const isForeign = ensembleId === null || ensembleId !== this.ensembleId;
-    return { source: 'backup', file, zxid, timeMs, isForeign };
+    return { source: 'backup', file, zxid, timeMs, isForeign, znodes };
   }
 
-  async load(stored: StoredState): Promise<State> {
-    const znodes = await loadSubtree(stored, this.scope, (it) => this.onProgress('the backup', it));
-    return { zxid: stored.zxid, timeMs: stored.timeMs, stored, znodes };
+  load(stored: NamedBackup): Promise<State> {
+    const { zxid, timeMs, znodes } = stored;
+    return Promise.resolve({ zxid, timeMs, stored, znodes });
   }
 
   readTimeline(appliedZxid: Zxid, named: NamedBackup | null): Promise<Timeline> {
@@ -157,7 +167,11 @@ export class BoardPast {
     this.progress.show(`Reading ${what}`, fraction);
     const heap = v8.getHeapStatistics();
     const hasHeap = heap.used_heap_size < heap.heap_size_limit / 2;
-    if (hasHeap && process.memoryUsage.rss() < this.rssBytesMax) return;
+    this.expectRoom(hasHeap && process.memoryUsage.rss() < this.rssBytesMax);
+  }
+
+  private expectRoom(hasRoom: boolean): void {
+    if (hasRoom) return;
     throw new CommandError(
       `the history of ${this.scope.path} does not fit into this board's spare memory`,
       ExitCode.rejected,
