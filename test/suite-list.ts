@@ -123,6 +123,12 @@ export const SUITES = {
     steps: ['--long needless-elections'],
     env: { PICKET_TEST_VERBOSE: '1' },
   },
+  'large-revert': {
+    about: '`picket history` and `revert` beside a million znodes, within 1 GB; root, run it alone',
+    steps: ['--long storage/large-revert'],
+    env: { PICKET_TEST_VERBOSE: '1' },
+    minutes: 5,
+  },
   'all-damage': {
     about: 'starts a simulated server after each damage to each region of each file',
     steps: ['--long damage/all-damage'],
