@@ -11,7 +11,7 @@ INSTALLED=$INSTALLED,python3,python3-apt,libstdc++6,iproute2,procps,e2fsprogs,ne
 INSTALLED=$INSTALLED,avahi-daemon,libnss-mdns
 ZOOKEEPER='zookeeper zookeeperd default-jre-headless'
 BROKER='mosquitto mosquitto-clients keepalived'
-OFFERED="chrony dnsmasq $BROKER polkitd gpiod dphys-swapfile acl libatomic1 iw $ZOOKEEPER"
+OFFERED="chrony dnsmasq $BROKER polkitd gpiod dphys-swapfile acl libatomic1 iw libfaketime $ZOOKEEPER"
 
 base() {
   suite=$1
