@@ -82,15 +82,16 @@ describe('undoing mistakes', () => {
     await join('sudo picket invite', [late]);
     const history = await late.shAsUser('sudo picket history -r /house');
     assert.match(history, /^-- This board got a copy of the tree .* Another board/m);
-    for (const command of ['history /house/config', 'revert /house/config --to 22d'])
-      await assert.rejects(late.shAsUser(`sudo picket ${command}`), /another board/i);
+    for (const command of ['history', 'revert', 'revert --to 22d'])
+      await assert.rejects(late.shAsUser(`sudo picket ${command} /house/config`), /another board/i);
   });
 
   it('brings the subtree back on any board, and undoes that', async () => {
     for (const board of members) {
       const history = await board.shAsUser('sudo picket history -r /house/config');
-      const [, zxid] = /(\S+) +state .*door +"1234"/m.exec(history) ?? assert.fail(history);
-      const when = ['', '--to 21d', `--to ${zxid}`][board.number - 1];
+      const [, time, zxid] =
+        /^(\S+ \S+) +(\S+) +state .*door +"1234"/m.exec(history) ?? assert.fail(history);
+      const when = ['', '--to 21d', `--to '${time}'`][board.number - 1];
       const output = await revert(board, `/house/config ${when}`);
       assert.match(output, new RegExp(`${zxid} .* from a snapshot[^]*Reverted 3 znodes`));
       assert.equal(await readConfig(), original);
