@@ -11,8 +11,8 @@ import { StorageError } from '../log/errors.ts';
 import type { CommittedSink } from '../log/journal/replay.ts';
 import type { DataDirs } from '../log/layout.ts';
 import { readConfirmedJournal } from '../offline/picket-data.ts';
-import { keepValue, type ReadScope } from './read-scope.ts';
-import { type Change, isInScope } from './subtree.ts';
+import type { ReadScope } from './read-scope.ts';
+import type { Change } from './subtree.ts';
 
 /** A running server recycles segments under a reader, which then looks like damage. */
 const ATTEMPTS = 3;
@@ -107,10 +107,10 @@ class ChangeCollector implements CommittedSink {
     if (txn.type === OpCode.closeSession) {
       if (txn.paths === null) this.changes.push({ ...header, kind: 'sessionEnd' });
       for (const path of txn.paths ?? []) this.add(header, { type: OpCode.delete, path });
-    } else if ('path' in txn && isInScope(txn.path, scope)) {
+    } else if ('path' in txn && scope.includes(txn.path)) {
       const change = toChange(header, txn, scope);
       if (change !== null) this.changes.push(change);
-      scope.onZnodes?.(this.paths.add(txn.path).size);
+      scope.onZnodes(this.paths.add(txn.path).size);
     }
   }
 }
@@ -122,7 +122,7 @@ function toChange(
 ): Change | null {
   const { session, cxid, zxid, timeMs } = header;
   const head = { session, cxid, zxid, timeMs, path: txn.path };
-  const keep = (data: Data): Data => keepValue(scope, txn.path, data);
+  const keep = (data: Data): Data => scope.keep(txn.path, data);
   switch (txn.type) {
     case OpCode.create:
     case OpCode.create2:

@@ -7,11 +7,11 @@ import type { ZnodeRecord } from '../../core/tree/table/znode.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { readBackup } from '../apache/backup-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
-import { keptDirectoryOf, listKept } from '../log/snapshots/kept-names.ts';
+import { readKept } from '../log/snapshots/kept-space.ts';
 import { type SnapshotSink, snapshotZxid } from '../log/snapshots/snapshot-format.ts';
 import { loadSnapshotFile } from '../log/snapshots/snapshot-reader.ts';
-import { keepValue, type ReadScope } from './read-scope.ts';
-import { isInScope, type Scope, type Subtree } from './subtree.ts';
+import type { ReadScope } from './read-scope.ts';
+import type { Subtree } from './subtree.ts';
 
 export interface Moment {
   readonly zxid: Zxid;
@@ -38,16 +38,13 @@ export function listKeptSnapshots(
   snapshotDirectory: string,
   ensembleId: string | null,
 ): StoredState[] {
-  const directory = keptDirectoryOf(snapshotDirectory);
-  return listKept(listOrEmpty(directory))
-    .filter((it) => it.ensembleId === null || it.ensembleId === ensembleId)
-    .map(({ name, zxid, timeMs }) => {
-      return { source: 'snapshot', file: path.join(directory, name), zxid, timeMs };
-    });
+  return readKept(new OsDisk(), snapshotDirectory)
+    .filter((it) => it.ensembleId === ensembleId)
+    .map(({ file, zxid, timeMs }) => ({ source: 'snapshot', file, zxid, timeMs }));
 }
 
-export function initialSubtree(scope: Scope): Subtree {
-  const paths = SPECIAL_PATHS.filter((it) => isInScope(it, scope));
+export function initialSubtree(scope: ReadScope): Subtree {
+  const paths = SPECIAL_PATHS.filter((it) => scope.includes(it));
   return new Map(paths.map((it) => [it, initialRecord(it)]));
 }
 
@@ -72,13 +69,13 @@ export async function loadSubtree(
 }
 
 export function addIfInScope(subtree: Subtree, znode: ZnodeRecord, scope: ReadScope): void {
-  if (!isInScope(znode.path, scope)) return;
-  subtree.set(znode.path, { ...znode, data: keepValue(scope, znode.path, znode.data) });
-  scope.onZnodes?.(subtree.size);
+  if (!scope.includes(znode.path)) return;
+  subtree.set(znode.path, { ...znode, data: scope.keep(znode.path, znode.data) });
+  scope.onZnodes(subtree.size);
 }
 
 /** Saves decoding the znodes whose parent is neither above nor below the scope's path. */
-function skipOtherParents(scope: Scope): NonNullable<SnapshotSink['loader']> {
+function skipOtherParents(scope: ReadScope): NonNullable<SnapshotSink['loader']> {
   const root = Buffer.from(scope.path);
   return {
     selectParent(bytes, start, end) {

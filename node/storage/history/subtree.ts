@@ -5,15 +5,9 @@
 import type { SessionId } from '../../core/session-id.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import { ownerKind } from '../../core/tree/owner.ts';
-import { isInSubtree, parentOf } from '../../core/tree/path.ts';
+import { parentOf } from '../../core/tree/path.ts';
 import { newRecord, type ZnodeRecord } from '../../core/tree/table/znode.ts';
 import type { Data, TxnHeader } from '../../core/tree/txn.ts';
-
-export interface Scope {
-  readonly path: string;
-  readonly hasDescendants: boolean;
-  readonly hasAncestors: boolean;
-}
 
 /** By path. `pzxid` is not kept up to date, and an ancestor's `cversion` may be too low. */
 export type Subtree = Map<string, ZnodeRecord>;
@@ -31,11 +25,6 @@ export type Change = TxnHeader & { readonly path: string } & (
     /** `expire`: the leader has deleted an empty container, or a znode whose TTL had passed. */
     | { readonly kind: 'delete' | 'expire' }
   );
-
-export function isInScope(path: string, scope: Scope): boolean {
-  if (scope.hasDescendants ? isInSubtree(path, scope.path) : path === scope.path) return true;
-  return scope.hasAncestors && isInSubtree(scope.path, path);
-}
 
 export function applyChange(subtree: Subtree, change: Change): void {
   const { path } = change;
@@ -83,9 +72,4 @@ export function isSameAcl(a: AclList, b: AclList): boolean {
   const textOf = (acl: AclList): string =>
     [...new Set(acl.map(({ perms, id }) => JSON.stringify([perms, id.scheme, id.id])))].join();
   return a === b || textOf(a) === textOf(b);
-}
-
-/** A reader's data points into a large buffer, which it would keep in memory. */
-export function detach(data: Data): Data {
-  return data && Buffer.from(data);
 }

@@ -10,8 +10,9 @@ import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import { StorageError } from '../log/errors.ts';
 import { type DataDirs, snapshotDirectoryOf } from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
-import { peekEnsembleId, readOrigin } from '../replica/ensemble-file.ts';
+import { peekEnsembleId, readFormerZxid, readOrigin } from '../replica/ensemble-file.ts';
 import { type JournalChanges, readJournalChanges } from './journal-changes.ts';
+import type { ReadScope } from './read-scope.ts';
 import {
   initialSubtree,
   listCurrentSnapshots,
@@ -20,11 +21,11 @@ import {
   type Moment,
   type StoredState,
 } from './stored-states.ts';
-import { applyChange, type Change, isEphemeral, type Scope, type Subtree } from './subtree.ts';
+import { applyChange, type Change, isEphemeral, type Subtree } from './subtree.ts';
 
 export interface TimelineQuery {
   readonly directories: DataDirs;
-  readonly scope: Scope;
+  readonly scope: ReadScope;
   /** What the running server has applied, or 0. */
   readonly appliedZxid: Zxid;
   /** They must be of this ensemble. */
@@ -54,8 +55,8 @@ export class Timeline {
   /** See `JournalChanges`. */
   readonly unconfirmed: number;
   readonly copiedAt: Zxid;
-  /** Where `picket recover` began this ensemble; 0 if it did not. */
-  readonly recoveredAt: Zxid;
+  /** Where this ensemble took over the journal of another, as in a recovery; otherwise 0. */
+  readonly foundedAt: Zxid;
   private readonly query: TimelineQuery;
 
   /** Rejects with a StorageError or a system error. */
@@ -64,13 +65,14 @@ export class Timeline {
     const disk = new OsDisk();
     const ensembleId = peekEnsembleId(disk, directories);
     const origin = readOrigin(disk, directories.dataDir);
-    const recoveredAt = origin?.id === ensembleId ? origin.zxid : 0;
+    const foundedAt =
+      origin?.id === ensembleId ? origin.zxid : readFormerZxid(disk, directories.dataDir);
     const directory = snapshotDirectoryOf(directories);
     const journal = readJournalChanges({
       directories,
       scope,
       appliedZxid,
-      timedZxids: new Set([recoveredAt, ...listCurrentSnapshots(directory).map((it) => it.zxid)]),
+      timedZxids: new Set([foundedAt, ...listCurrentSnapshots(directory).map((it) => it.zxid)]),
       onProgress: (fraction) => query.onProgress('the journal', fraction),
     });
     const states = [
@@ -81,8 +83,8 @@ export class Timeline {
       .filter(({ zxid }) => zxid <= journal.end)
       .map((it) => ({ ...it, timeMs: journal.times.get(it.zxid) ?? it.timeMs }));
     const base = await loadBase(query, journal.start, states);
-    const older = states.filter(({ zxid }) => zxid < journal.start && zxid >= recoveredAt);
-    return new Timeline(query, journal, base, older, recoveredAt);
+    const older = states.filter(({ zxid }) => zxid < journal.start && zxid >= foundedAt);
+    return new Timeline(query, journal, base, older, foundedAt);
   }
 
   private constructor(
@@ -90,7 +92,7 @@ export class Timeline {
     journal: JournalChanges,
     base: State,
     older: readonly StoredState[],
-    recoveredAt: Zxid,
+    foundedAt: Zxid,
   ) {
     const { changes, ephemeralChanges } = traceEphemerals(journal.changes, base);
     this.query = query;
@@ -98,15 +100,15 @@ export class Timeline {
     this.end = journal.end;
     this.unconfirmed = journal.unconfirmed;
     this.copiedAt = journal.copiedAt;
-    this.recoveredAt = recoveredAt;
+    this.foundedAt = foundedAt;
     this.older = older.toSorted((a, b) => b.zxid - a.zxid);
-    // A recovery keeps the journal, but what precedes it is the history of another ensemble.
-    this.start = Math.max(journal.start, recoveredAt);
-    this.changes = changes.filter(({ zxid }) => zxid > recoveredAt);
+    // What precedes it is the history of another ensemble.
+    this.start = Math.max(journal.start, foundedAt);
+    this.changes = changes.filter(({ zxid }) => zxid > foundedAt);
     this.base = base;
-    if (base.zxid >= recoveredAt) return;
-    const recovered = replay(base, changes, recoveredAt);
-    this.base = { ...recovered, timeMs: journal.times.get(recoveredAt) ?? recovered.timeMs };
+    if (base.zxid >= foundedAt) return;
+    const first = replay(base, changes, foundedAt);
+    this.base = { ...first, timeMs: journal.times.get(foundedAt) ?? first.timeMs };
   }
 
   /** The state at `zxid`, or else the nearest earlier one. Null if there is none. */

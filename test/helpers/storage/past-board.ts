@@ -9,6 +9,7 @@ import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { SingleTxn, Txn } from '../../../node/core/tree/txn.ts';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { ReadScope } from '../../../node/storage/history/read-scope.ts';
 import { Timeline } from '../../../node/storage/history/timeline.ts';
 import type { Journal } from '../../../node/storage/log/journal/journal.ts';
 import { recoverJournal } from '../../../node/storage/log/journal/recovery.ts';
@@ -71,8 +72,12 @@ export class PastBoard {
     this.setEnsemble(ENSEMBLE_ID);
   }
 
-  setEnsemble(id: string, origin?: RecoveryOrigin): void {
-    const text = formatEnsembleFile({ id, isSettled: true, epoch: 1 }, this.journalId, origin);
+  setEnsemble(id: string, origin?: RecoveryOrigin, formerZxid = 0): void {
+    const text = formatEnsembleFile(
+      { id, isSettled: true, epoch: 1, formerZxid },
+      this.journalId,
+      origin,
+    );
     fs.writeFileSync(path.join(this.dataDir, 'ensemble'), text);
   }
 
@@ -114,7 +119,7 @@ export class PastBoard {
   }
 
   /** Stores the present tree as a kept snapshot, and returns its file. */
-  async keep(ensembleId: string | null = ENSEMBLE_ID): Promise<string> {
+  async keep(ensembleId = ENSEMBLE_ID): Promise<string> {
     const directory = keptDirectoryOf(this.snapshotDirectory);
     const { zxid, timeMs } = this;
     const file = path.join(directory, keptName({ zxid, timeMs: timeMs - 60_000, ensembleId }));
@@ -127,7 +132,7 @@ export class PastBoard {
   read(root: string, appliedZxid = 0): Promise<Timeline> {
     return Timeline.read({
       directories: this.directories,
-      scope: { path: root, hasDescendants: true, hasAncestors: true },
+      scope: new ReadScope({ path: root, hasDescendants: true, hasAncestors: true }, () => {}),
       appliedZxid,
       backups: [],
       onProgress() {},

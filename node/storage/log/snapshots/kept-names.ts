@@ -5,15 +5,14 @@
 import path from 'node:path';
 import type { Zxid } from '../../../core/zxid.ts';
 
-const NAME = /^([0-9a-f]{16})-(\d{1,16})-([0-9a-f]{16}|unknown)\.snap$/;
+const NAME = /^([0-9a-f]{16})-(\d{1,16})-([0-9a-f]{16})\.snap$/;
 
 export interface KeptSnapshot {
   readonly name: string;
   readonly zxid: Zxid;
   /** When the tree had this state. Clocks can be wrong, so only the zxid orders snapshots. */
   readonly timeMs: number;
-  /** Null if the ensemble had no settled id. */
-  readonly ensembleId: string | null;
+  readonly ensembleId: string;
 }
 
 /** Earlier versions ignore folders below `snapshots`. */
@@ -23,15 +22,14 @@ export function keptDirectoryOf(snapshotDirectory: string): string {
 
 export function keptName({ zxid, timeMs, ensembleId }: Omit<KeptSnapshot, 'name'>): string {
   const time = Math.max(0, Math.floor(timeMs));
-  return `${zxid.toString(16).padStart(16, '0')}-${time}-${ensembleId ?? 'unknown'}.snap`;
+  return `${zxid.toString(16).padStart(16, '0')}-${time}-${ensembleId}.snap`;
 }
 
 /** Oldest first. Other files are ignored. */
 export function listKept(names: readonly string[]): KeptSnapshot[] {
   return names.toSorted().flatMap((name) => {
-    const [, zxid, time, id = ''] = NAME.exec(name) ?? [];
+    const [, zxid, time, ensembleId = ''] = NAME.exec(name) ?? [];
     if (zxid === undefined) return [];
-    const ensembleId = id === 'unknown' ? null : id;
     return [{ name, zxid: Number.parseInt(zxid, 16), timeMs: Number(time), ensembleId }];
   });
 }

@@ -15,9 +15,9 @@ import {
   isInDataDirectory,
   readBackup,
 } from '../../../storage/apache/backup-file.ts';
-import { type ReadScope, SharedValues } from '../../../storage/history/read-scope.ts';
+import { ReadScope, type Scope } from '../../../storage/history/read-scope.ts';
 import { addIfInScope, type StoredState } from '../../../storage/history/stored-states.ts';
-import type { Scope, Subtree } from '../../../storage/history/subtree.ts';
+import type { Subtree } from '../../../storage/history/subtree.ts';
 import { type State, Timeline } from '../../../storage/history/timeline.ts';
 import { type DataDirs, journalDirectoryOf } from '../../../storage/log/layout.ts';
 import { lockOwner } from '../../../storage/log/lock/lock-file.ts';
@@ -37,10 +37,10 @@ export interface PastOptions {
 }
 
 /** The file that `--backup` names. */
-export interface NamedBackup extends StoredState {
+export interface NamedBackup extends State {
+  readonly stored: StoredState;
   /** It may be of another ensemble, whose zxids mean nothing here. */
   readonly isForeign: boolean;
-  readonly znodes: Subtree;
 }
 
 const MIB = 1024 * 1024;
@@ -78,8 +78,7 @@ export class BoardPast {
     const growthBytes = Math.max(GROWTH_BYTES_MIN, spareBytes / 2);
     this.rssBytesMax = process.memoryUsage.rss() + growthBytes;
     const znodesMax = Math.min(growthBytes, v8.getHeapStatistics().heap_size_limit) / ZNODE_BYTES;
-    const onZnodes = (count: number): void => this.expectRoom(count <= znodesMax);
-    this.scope = { ...scope, onZnodes, values: new SharedValues() };
+    this.scope = new ReadScope(scope, (count) => this.expectFit(count <= znodesMax));
     // The server gets the CPU and the disk first, and the kernel kills this process before it.
     attempt(() => os.setPriority(os.constants.priority.PRIORITY_BELOW_NORMAL));
     attempt(() => fs.writeFileSync('/proc/self/oom_score_adj', '1000'));
@@ -113,19 +112,14 @@ export class BoardPast {
     );
     const timeMs = listBackups([path.basename(file)])[0]?.timeMs || lastChange.mtime;
     const isForeign = ensembleId === null || ensembleId !== this.ensembleId;
-    return { source: 'backup', file, zxid, timeMs, isForeign, znodes };
-  }
-
-  load(stored: NamedBackup): Promise<State> {
-    const { zxid, timeMs, znodes } = stored;
-    return Promise.resolve({ zxid, timeMs, stored, znodes });
+    return { zxid, timeMs, znodes, isForeign, stored: { source: 'backup', file, zxid, timeMs } };
   }
 
   readTimeline(appliedZxid: Zxid, named: NamedBackup | null): Promise<Timeline> {
     const { backup } = this.options;
     const directories = new Set([readBackupDirectory(), DEFAULT_DIRECTORY]);
     const backups = [
-      ...(named === null || named.isForeign ? [] : [named]),
+      ...(named === null || named.isForeign ? [] : [named.stored]),
       ...(named === null && backup !== undefined ? this.listNamedDirectory(backup) : []),
       ...[...directories].flatMap((it) => this.listOwnBackups(it)),
     ];
@@ -167,11 +161,11 @@ export class BoardPast {
     this.progress.show(`Reading ${what}`, fraction);
     const heap = v8.getHeapStatistics();
     const hasHeap = heap.used_heap_size < heap.heap_size_limit / 2;
-    this.expectRoom(hasHeap && process.memoryUsage.rss() < this.rssBytesMax);
+    this.expectFit(hasHeap && process.memoryUsage.rss() < this.rssBytesMax);
   }
 
-  private expectRoom(hasRoom: boolean): void {
-    if (hasRoom) return;
+  private expectFit(fits: boolean): void {
+    if (fits) return;
     throw new CommandError(
       `the history of ${this.scope.path} does not fit into this board's spare memory`,
       ExitCode.rejected,

@@ -36,7 +36,7 @@ export function runHistory(path: string, options: HistoryOptions): Promise<numbe
     const past = new BoardPast(scope, options, progress);
     const named = await past.readNamedBackup();
     const groups = named?.isForeign
-      ? listForeign(path, await past.load(named))
+      ? listForeign(path, named)
       : listEntries(path, await past.readTimeline(await queryAppliedZxid(past, options), named));
     let output = options.json ? '[' : `${formatRow(HEADINGS, options)}\n`;
     let separator = '\n';

@@ -58,10 +58,10 @@ export function countZnodes(count: number): string {
 }
 
 /** Why this board has nothing before `moment`, and where else to look. */
-export function describeBeginning({ recoveredAt, copiedAt }: Timeline, moment: Moment): string {
+export function describeBeginning({ foundedAt, copiedAt }: Timeline, moment: Moment): string {
   const nothing = `This board has nothing from before ${formatMoment(moment)}`;
-  if (moment.zxid === recoveredAt)
-    return `${nothing}, when a recovery began this ensemble. Name an older backup with --backup`;
+  if (moment.zxid === foundedAt)
+    return `${nothing}, when this ensemble began. Name an older backup with --backup`;
   const cause = moment.zxid === copiedAt ? ', when it got a copy of the tree' : '';
   return `${nothing}${cause}. Try another board, or name a backup with --backup`;
 }

@@ -61,12 +61,12 @@ export function runRevert(root: string, options: RevertOptions): Promise<number>
     const past = new BoardPast(scope, options, progress);
     const named = await past.readNamedBackup();
     if (named?.isForeign && options.to !== undefined)
-      throw new CommandError(`${named.file} is not known to be of this ensemble; omit --to`);
+      throw new CommandError(`${named.stored.file} is not known to be of this ensemble; omit --to`);
     const server = await findServer(past, options);
     const timeline = await readPresent(past, server, named);
     const target =
       named !== null && options.to === undefined
-        ? describeStored(await past.load(named), named.isForeign ? [FOREIGN_NOTE] : [])
+        ? describeStored(named, named.isForeign ? [FOREIGN_NOTE] : [])
         : await findTarget(timeline, root, options.to);
     const present = timeline.current.znodes;
     const plan = planRevert(root, target.state.znodes, present, options.deleteNew);

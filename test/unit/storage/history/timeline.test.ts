@@ -71,7 +71,7 @@ test('finds the ephemeral znodes of a session whose end does not list them', asy
 test('falls back to the nearest earlier state, past damaged and foreign files', async () => {
   const board = new PastBoard();
   const first = await board.commit(created('/a', 'oldest'));
-  await board.keep(null);
+  await board.keep();
   await board.commit(written('/a', 'foreign'));
   await board.keep('b'.repeat(16));
   const asked = await board.commit(written('/a', 'damaged'));
@@ -110,17 +110,20 @@ test("does not replay the journal across a leader's copy", async () => {
   assert.equal(await timeline.stateAt(missed), null);
 });
 
-test('starts at a recovery, although the journal goes back further', async () => {
-  const board = new PastBoard();
-  const before = await board.commit(created('/a', 'predecessor'));
-  await board.keep(null);
-  const zxid = await board.commit(written('/a', 'recovered'));
-  board.setEnsemble('c'.repeat(16), { previousIds: [ENSEMBLE_ID], zxid, founders: [1] });
-  await board.commit(deleted('/a'));
-  const timeline = await board.read('/a');
-  assert.deepEqual(changesOf(timeline), ['delete /a']);
-  assert.equal(textOf(await timeline.stateAt(zxid)), 'recovered');
-  assert.equal(await timeline.stateAt(before), null);
-  await board.compact();
-  assert.equal(await (await board.read('/a')).stateAt(before), null);
-});
+for (const kind of ['a recovery', 'going standalone']) {
+  test(`starts at ${kind}, although the journal goes back further`, async () => {
+    const [board, id] = [new PastBoard(), 'c'.repeat(16)];
+    const before = await board.commit(created('/a', 'predecessor'));
+    await board.keep(id);
+    const zxid = await board.commit(written('/a', 'taken over'));
+    if (kind === 'going standalone') board.setEnsemble(id, undefined, zxid);
+    else board.setEnsemble(id, { previousIds: [ENSEMBLE_ID], zxid, founders: [1] });
+    await board.commit(deleted('/a'));
+    const timeline = await board.read('/a');
+    assert.deepEqual(changesOf(timeline), ['delete /a']);
+    assert.equal(textOf(await timeline.stateAt(zxid)), 'taken over');
+    assert.equal(await timeline.stateAt(before), null);
+    await board.compact();
+    assert.equal(await (await board.read('/a')).stateAt(before), null);
+  });
+}
