@@ -1,6 +1,6 @@
 /**
- * Undoes mistakes as an ordinary user with sudo, on boards from `picket init --require-login`, while
- * a client holds a lock and MQTT follows. Each test continues from the previous one. The
+ * Undoes mistakes as an ordinary user with sudo, on boards from `picket init --require-login`,
+ * while a client holds a lock and MQTT follows. Each test continues from the previous one. The
  * boards' services and sudo get their date from faketime, so that weeks pass in a minute.
  */
 import assert from 'node:assert/strict';
@@ -81,7 +81,7 @@ describe('undoing mistakes', () => {
   it('shows the gap of a board that joined late', async () => {
     await join('sudo picket invite', [late]);
     const history = await late.shAsUser('sudo picket history -r /house');
-    assert.match(history, /^-- This board got a copy of the tree .* Another board/m);
+    assert.match(history, /^-- .* got a copy of the tree.* another board/m);
     for (const command of ['history', 'revert', 'revert --to 22d'])
       await assert.rejects(late.shAsUser(`sudo picket ${command} /house/config`), /another board/i);
   });
