@@ -36,6 +36,11 @@ const COMMANDS = fs
   .readdirSync('node/tools/cli', { recursive: true })
   .filter((file) => file.endsWith('-command.ts'))
   .map((file) => path.posix.join('node/tools/cli', ...file.split(path.sep)));
+// The bundles share a folder, where one would silently replace the other.
+const namesake = COMMANDS.find((file, index) =>
+  COMMANDS.slice(index + 1).some((it) => path.basename(it) === path.basename(file)),
+);
+if (namesake) throw new Error(`another command has the file name of ${namesake}; rename one`);
 
 /**
  * Scripts run these often. Sharing code with all commands would split each into over 50 files.

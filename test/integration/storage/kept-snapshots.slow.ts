@@ -23,7 +23,7 @@ import {
   ServerHome,
   unmount,
 } from '../../helpers/servers/server-home.ts';
-import { killAll, type Program } from '../../helpers/system/processes.ts';
+import { killAll, type Program, until } from '../../helpers/system/processes.ts';
 
 const MIB = 1024 * 1024;
 const WITHOUT_HISTORY = RELEASES.find(({ version }) => version === '0.7.0') ?? assert.fail();
@@ -159,10 +159,12 @@ describe('on a full disk', { skip: mountSkipReason() }, () => {
     mountTmpfs(home.dataDir, 'size=400m');
     isMounted = true;
     home.configure(port, ['picket.journal.segmentBytes=65536']);
-    await (await home.serve()).stop('SIGTERM');
+    const server = await home.serve();
+    const id = await until('an ensemble id', 60_000, async () => ensembleId() ?? undefined);
+    await server.stop('SIGTERM');
     fs.mkdirSync(historyOf());
     for (const zxid of [1, 2, 3, 4]) {
-      const name = keptName({ zxid, timeMs: Date.now(), ensembleId: ensembleId() });
+      const name = keptName({ zxid, timeMs: Date.now(), ensembleId: id });
       fs.writeFileSync(path.join(historyOf(), name), Buffer.alloc(4 * MIB));
     }
   });

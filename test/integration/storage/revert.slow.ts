@@ -17,7 +17,7 @@ import { MAIN, picketOutput, runPicket } from '../../helpers/commands/run-picket
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { RECONFIG_LINES, SUPER_LOGIN } from '../../helpers/servers/reconfigurable.ts';
 import { created, deleted, PastBoard, written } from '../../helpers/storage/past-board.ts';
-import { Program } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const acl = (text: string) => parseAcl(text, assert.fail) ?? [];
@@ -223,7 +223,7 @@ describe('beside a running server', () => {
     assert.equal((await client.getChildren('/queue')).length, 4);
   });
 
-  it("gets past a parent's ACL without the super user, and reports what it may not do", async () => {
+  it("gets past a parent's ACL as an ordinary user, and reports what it may not do", async () => {
     const loginFile = path.join(dir, 'login');
     fs.writeFileSync(loginFile, 'ana:secret', { mode: 0o600 });
     const [own, readOnly] = [`digest:${digestUser('ana:secret')}:cdrwa`, 'world:anyone:r'];
@@ -266,8 +266,10 @@ describe('beside a running server', () => {
     await client.create('/filler', '');
     await succeed('backup', own, '--allow-same-disk');
     await client.setData('/saved', 'overwritten');
-    // Enough for three snapshots, so that the journal no longer reaches the backup.
-    for (let i = 0; i < 60; i += 1) await client.setData('/filler', Buffer.alloc(1_000_000));
+    await until('the journal to lose the change', 120_000, async () => {
+      for (let i = 0; i < 20; i += 1) await client.setData('/filler', Buffer.alloc(1_000_000));
+      return / set /.test(await succeed('history', '/saved')) ? undefined : true;
+    });
 
     const listed = await succeed('history', '/saved', '--backup', own);
     assert.match(listed, new RegExp(`may be missing.\n.* ${to} +state +- +"backed up"`));
@@ -329,27 +331,25 @@ it('shows kept states and gaps, also while the server is stopped', async () => {
   await board.propose(created('/a', 'uncommitted'));
   const options = { env: { TZ: 'UTC' } };
   const text = await picketOutput(['history', '/a', '--config', board.config], options);
-  assert.deepEqual(
-    text
-      .replace(/2025-01-01 |0x10000000(?=\d\b)/g, '')
-      .replace(/ +/g, ' ')
-      .split('\n'),
-    [
-      'TIME ZXID CHANGE SESSION VALUE',
-      '-- Writes after zxid 6 are not known to be committed yet.',
-      '00:05:00 6 delete 0x100000000000001',
-      '00:04:00 5 state - "three"',
-      '-- It changed between zxid 4 (00:03:00) and zxid 5 (00:04:00). Those changes may be missing.',
-      '-- This board got a copy of the tree at zxid 5, without the changes that led to it. Another board may have them.',
-      '00:03:00 4 state - "two"',
-      '-- The state of zxid 3 (00:02:00) is the same. Changes in between may be missing.',
-      '-- It changed between zxid 2 (00:01:00) and zxid 3 (00:02:00). Those changes may be missing.',
-      '00:01:00 2 state - "one"',
-      '-- It changed between zxid 1 (00:00:00) and zxid 2 (00:01:00). Those changes may be missing.',
-      '00:00:00 1 absent -',
-      '-- This board has nothing from before zxid 1 (00:00:00). Try another board, or name a backup with --backup.',
-      '',
-    ],
+  const expected = `TIME ZXID CHANGE SESSION VALUE
+-- Writes after zxid 6 are not known to be committed yet.
+05:00 6 delete 0x100000000000001
+04:00 5 state - "three"
+-- It changed between zxid 4 (03:00) and zxid 5 (04:00). Those changes may be missing.
+-- This board got a copy of the tree at zxid 5, without the changes that led to it. \
+Another board may have them.
+03:00 4 state - "two"
+-- The state of zxid 3 (02:00) is the same. Changes in between may be missing.
+-- It changed between zxid 2 (01:00) and zxid 3 (02:00). Those changes may be missing.
+01:00 2 state - "one"
+-- It changed between zxid 1 (00:00) and zxid 2 (01:00). Those changes may be missing.
+00:00 1 absent -
+-- This board has nothing from before zxid 1 (00:00). \
+Try another board, or name a backup with --backup.
+`;
+  assert.equal(
+    text.replace(/2025-01-01 00:|0x10000000(?=\d\b)/g, '').replace(/ +/g, ' '),
+    expected,
   );
   const entries = JSON.parse(
     await picketOutput(['history', '/a', '--json', '--config', board.config]),

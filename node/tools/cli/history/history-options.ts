@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { addConnectionOptions } from '../../management/connection/connection-options.ts';
-import type { HistoryOptions } from './history-command.ts';
 import type { RevertOptions } from './revert-command.ts';
 import { parseWhen } from './when.ts';
+import type { HistoryOptions } from './znode-history-command.ts';
 
 export function addHistoryCommands(
   program: Command,
@@ -23,7 +23,7 @@ export function addHistoryCommands(
     .option('-r, --recursive', 'include its descendants', false)
     .option('--json', 'print the result as JSON', false);
   addConnectionOptions(history, ['tls']).action(async (path: string, options: HistoryOptions) => {
-    const { runHistory } = await import('./history-command.ts');
+    const { runHistory } = await import('./znode-history-command.ts');
     setExitCode(await runHistory(path, options));
   });
 

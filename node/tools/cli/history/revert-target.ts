@@ -57,7 +57,7 @@ async function findBeforeLastChange(timeline: Timeline, root: string): Promise<R
     changes.filter((it) => isRevertible(it.path, root) && !ephemeralChanges.has(it)),
   );
   if (first !== undefined) {
-    const asked = `just before the ${first.kind === 'expire' ? 'expiry' : 'change'} at ${formatMoment(first)}`;
+    const asked = `just before the change at ${formatMoment(first)}`;
     const state = await loadState(timeline, first.zxid - 1, `the moment ${asked}`);
     if (state.zxid < first.zxid - 1) return describeNearest(timeline, state, `the moment ${asked}`);
     return { state, description: `its state ${asked}`, notes: [] };
