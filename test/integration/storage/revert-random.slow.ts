@@ -136,8 +136,11 @@ async function writeAtRandom(client: ZooKeeperClient, prng: Prng): Promise<void>
   };
   try {
     if (prng.oneIn(25)) await deleteAll(randomPath());
-    else if (prng.oneIn(6)) await client.setAcl(randomPath(), prng.pick(ACLS));
-    else await client.multi(Array.from({ length: prng.pick([1, 1, 2, 3]) }, randomOp));
+    else if (prng.oneIn(4)) {
+      const path = randomPath();
+      await client.setAcl(path, prng.pick(ACLS));
+      if (prng.oneIn(2)) await client.setData(path, randomData());
+    } else await client.multi(Array.from({ length: prng.pick([1, 1, 2, 3]) }, randomOp));
   } catch (error) {
     const expected = /NoNode|NodeExists|NotEmpty|NoChildrenForEphemerals/;
     if (!(error instanceof ZooKeeperError && expected.test(error.name))) throw error;

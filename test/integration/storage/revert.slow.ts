@@ -151,6 +151,19 @@ describe('beside a running server', () => {
     assert.equal(await textOf('/keep/taken'), 'ephemeral');
   });
 
+  it('shows neither value to the readers of the other one', async () => {
+    const [old, now] = ['ip:10.0.0.1:r,ip:10.0.0.3:rw', 'ip:10.0.0.2:r,ip:10.0.0.3:r'];
+    const { stat } = await client.create2('/secret', 'old', { acl: acl(old) });
+    await client.setData('/secret', 'new');
+    await client.setAcl('/secret', acl(now));
+    await succeed('revert', '/secret', '--to', formatZxid(stat.czxid), '--yes');
+    const changes: { acl?: string; data?: string }[] = JSON.parse(
+      await succeed('history', '/secret', '--json'),
+    );
+    const writes = changes.slice(0, 3).map((it) => it.acl ?? it.data);
+    assert.deepEqual(writes.reverse(), ['ip:10.0.0.3:r,world:anyone:', 'old', old]);
+  });
+
   it('leaves /zookeeper alone', async () => {
     await client.create('/zookeeper/other', '');
     await client.delete('/zookeeper/other');
