@@ -19,6 +19,7 @@ export interface RevertTarget {
 }
 
 const CANDIDATES_SHOWN_MAX = 5;
+const SKEW_MS_MAX = 60_000;
 
 /** Rejects with a CommandError. */
 export async function findTarget(
@@ -115,11 +116,18 @@ function findZxidAt({ older, base, changes }: Timeline, timeMs: number): Zxid {
   const candidates = moments.filter(
     (it, index) => it.timeMs <= timeMs && (moments[index + 1]?.timeMs ?? Infinity) > timeMs,
   );
-  if (candidates.length <= 1) return candidates[0]?.zxid ?? -1;
-  throw new CommandError(
-    `--to: a clock has stepped back, so ${formatLocalTime(timeMs)} could mean ` +
-      `${candidates.slice(-CANDIDATES_SHOWN_MAX).map(formatMoment).join(' or ')}; give a zxid`,
-  );
+  if (candidates.length > 1) {
+    const shown = candidates.slice(-CANDIDATES_SHOWN_MAX).map(formatMoment).join(' or ');
+    const problem = `a clock has stepped back, so ${formatLocalTime(timeMs)} could mean ${shown}`;
+    throw new CommandError(`--to: ${problem}; give a zxid`);
+  }
+  const zxid = candidates[0]?.zxid ?? -1;
+  const next = moments.find((it) => it.zxid > zxid);
+  // "10m" would otherwise mean the moment at which the leader's clock jumped, however long ago.
+  if (next === undefined || timeMs > Date.now() || next.timeMs < Date.now() + SKEW_MS_MAX)
+    return zxid;
+  const problem = `${formatMoment(next)} is in the future, so a clock is wrong`;
+  throw new CommandError(`--to: ${problem}; give a zxid`);
 }
 
 async function loadState(timeline: Timeline, zxid: Zxid, asked: string): Promise<State> {

@@ -108,6 +108,15 @@ describe('with a time', () => {
     await assert.rejects(find(board, minute(0.5)), /no state as old as.*before zxid 0x100000002/);
   });
 
+  it("refuses to guess while the leader's clock is ahead", async () => {
+    const board = await boardWith('/a');
+    board.timeMs = Date.UTC(2999, 0, 1);
+    const good = await board.commit(written('/a', 'good'));
+    await board.commit(written('/a', 'bad'));
+    await assert.rejects(find(board, parseWhen('10m')), /2999.* a clock is wrong; give a zxid/);
+    assert.equal((await find(board, parseWhen('2999-01-01 00:00:00'))).state.zxid, good);
+  });
+
   it('refuses a time that a clock has passed twice', async () => {
     const board = await boardWith('/a', '/a/1');
     board.timeMs = 0;
