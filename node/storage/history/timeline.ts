@@ -134,7 +134,7 @@ export class Timeline {
   }
 }
 
-/** The oldest readable state that the journal continues. */
+/** The oldest snapshot that the journal continues. Zxids repeat after a rollback, so no backup. */
 async function loadBase(
   query: TimelineQuery,
   start: Zxid,
@@ -143,7 +143,8 @@ async function loadBase(
   if (start === 0)
     return { zxid: 0, timeMs: -Infinity, stored: null, znodes: initialSubtree(query.scope) };
   for (const stored of states.toSorted((a, b) => a.zxid - b.zxid)) {
-    const state = stored.zxid >= start ? await tryLoad(query, stored) : null;
+    const state =
+      stored.source === 'snapshot' && stored.zxid >= start ? await tryLoad(query, stored) : null;
     if (state !== null) return state;
   }
   const problem = `there is no readable snapshot at or after zxid ${formatZxid(start)}`;

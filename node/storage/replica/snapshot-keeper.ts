@@ -148,7 +148,9 @@ export class SnapshotKeeper {
     const kept = thin(own, limits);
     const newest = kept.at(-1);
     if (newest === undefined || !hasClockJumped(newest, limits)) this.blindSinceMs = null;
-    else if (this.blindSinceMs === null) this.blindSinceMs = this.sweptAtMs;
+    // The first goes at the next sweep, or a board that runs only in class would keep them all.
+    else if (this.blindSinceMs === null)
+      this.blindSinceMs = this.sweptAtMs - BLIND_EXPIRY_MS + SWEEP_MS;
     else if (this.sweptAtMs - this.blindSinceMs >= BLIND_EXPIRY_MS) {
       this.blindSinceMs = this.sweptAtMs;
       kept.shift();

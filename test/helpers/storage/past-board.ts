@@ -10,6 +10,7 @@ import type { SingleTxn, Txn } from '../../../node/core/tree/txn.ts';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { ReadScope } from '../../../node/storage/history/read-scope.ts';
+import { listCurrentSnapshots } from '../../../node/storage/history/stored-states.ts';
 import { Timeline } from '../../../node/storage/history/timeline.ts';
 import type { Journal } from '../../../node/storage/log/journal/journal.ts';
 import { recoverJournal } from '../../../node/storage/log/journal/recovery.ts';
@@ -110,11 +111,13 @@ export class PastBoard {
     return this.zxid;
   }
 
-  /** Takes a snapshot, and drops the journal before it. */
-  async compact(): Promise<Zxid> {
+  /** Takes a snapshot, and drops the older ones, by default with the journal before it. */
+  async compact(dropsJournal = true): Promise<Zxid> {
+    if (!dropsJournal)
+      for (const it of listCurrentSnapshots(this.snapshotDirectory)) fs.rmSync(it.file);
     await this.writeSnapshot();
     await this.append([{ type: 'snapshot', zxid: this.zxid, isReset: false }], true);
-    await new Promise<void>((resolve) => this.journal.purge(resolve, this.zxid));
+    if (dropsJournal) await new Promise<void>((done) => this.journal.purge(done, this.zxid));
     return this.zxid;
   }
 

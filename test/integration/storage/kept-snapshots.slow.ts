@@ -57,7 +57,9 @@ async function takeSnapshots(count: number): Promise<void> {
   const value = randomBytes(500_000);
   for (let i = 0; i < count; i += 1) {
     const last = newestSnapshot();
-    while (newestSnapshot() === last) await client.setData('/', value);
+    // Just enough for one. Writing on while it is being taken could make another one due.
+    for (let write = 0; write < 34; write += 1) await client.setData('/', value);
+    await until('a snapshot', 60_000, async () => (newestSnapshot() === last ? undefined : true));
   }
   while (home.files('snapshots').filter((it) => it.endsWith('.snap')).length > 2)
     await client.setData('/', '');

@@ -114,7 +114,7 @@ for (const seed of PICKET_REVERT_SEEDS.split(',').map(Number)) {
       const undo = /^To undo this revert: .* (revert .*) --config/m.exec(output)?.[1];
       if (undo === undefined || !prng.oneIn(2)) continue;
       await run(...undo.split(' '), '--yes');
-      assert.deepEqual((await observe()).znodes, before.znodes, `undoing ${label}`);
+      assert.deepEqual(pick(await observe(), true), pick(before, true), `undoing ${label}`);
     }
     assert.match(ensemble.log(1, 10_000), /wrote a snapshot/);
   });

@@ -39,7 +39,7 @@ describe('beside a running server', () => {
   };
   const runPrinted = (label: string, output: string) => {
     const words = new RegExp(`${label}.*: .* (revert .*)`).exec(output)?.[1] ?? assert.fail(output);
-    return new Program('sh', ['-c', `"$0" "$1" ${words} --yes`, process.execPath, MAIN]);
+    return new Program('bash', ['-c', `"$0" "$1" ${words} --yes`, process.execPath, MAIN]);
   };
   const startOnTerminal = (...args: string[]): Program => {
     const words = [process.execPath, MAIN, ...args, '--config', config];
@@ -111,9 +111,25 @@ describe('beside a running server', () => {
     assert.equal(await textOf("/it's"), 'good');
     await runPrinted('To undo', output).awaitSuccess();
     assert.equal(await textOf("/it's"), 'bad');
+    await client.create('/\u202e', '');
+    await client.delete('/\u202e');
+    await runPrinted('To undo', await succeed('revert', '/\u202e', '--yes')).awaitSuccess();
+    assert.equal(await client.exists('/\u202e'), null);
   });
 
-  it('restores missing ancestors, and its undo removes them', async () => {
+  it('shows where long values differ, and goes on if its output is closed', async () => {
+    const setting = (speed: number) => `{"name":"${'ü'.repeat(70)}","speed":${speed}}`;
+    await client.create('/long', setting(90));
+    await client.setData('/long', setting(9000));
+    assert.match(await succeed('history', '/long'), /:9000}"\n.*:90}"\n$/);
+    const preview = await succeed('revert', '/long', '--dry-run');
+    assert.match(preview, /…".{1,16}:9000}" \(164 bytes\) -> …".{1,16}:90}" \(162 bytes\)/);
+    const words = [process.execPath, MAIN, 'revert', '/long', '--yes', '--config', config];
+    await new Program('sh', ['-c', '"$@" | true', 'sh', ...words]).awaitSuccess();
+    assert.equal(await textOf('/long'), setting(90));
+  });
+
+  it('restores missing ancestors, and its undo leaves them', async () => {
     await client.create('/up', 'parent', { acl: acl('world:anyone:r') });
     for (const it of ['/up/a', '/up/a/1', '/up/b']) await client.create(it, it);
     await deleteAll('/up');
@@ -123,8 +139,9 @@ describe('beside a running server', () => {
       [await client.getChildren('/up'), await textOf('/up/a/1')],
       [['a'], '/up/a/1'],
     );
+    await client.create('/up/other', '');
     await runPrinted('To undo', output).awaitSuccess();
-    assert.equal(await client.exists('/up'), null);
+    assert.deepEqual(await client.getChildren('/up'), ['other']);
   });
 
   it('deletes newer znodes only on request, and never ephemeral ones', async () => {
@@ -162,6 +179,23 @@ describe('beside a running server', () => {
     );
     const writes = changes.slice(0, 3).map((it) => it.acl ?? it.data);
     assert.deepEqual(writes.reverse(), ['ip:10.0.0.3:r,world:anyone:', 'old', old]);
+  });
+
+  it('does not open the ACL over a value that was written during the revert', async () => {
+    const names = Array.from({ length: 3000 }, (_, i) => `/during/n${i}`);
+    await client.create('/during', 'public');
+    await Promise.all(names.map((it) => client.create(it, '')));
+    const to = formatZxid(client.lastZxid);
+    await Promise.all(names.map((it) => client.delete(it)));
+    await client.setAcl('/during', acl('ip:10.0.0.1:rw'));
+    await client.setData('/during', 'secret');
+    await client.getData('/during', () => void client.setData('/during', 'new secret'));
+    const { code, output } = await picket('revert', '/during', '--to', to, '--yes');
+    assert.equal(code, ExitCode.conflict, output);
+    assert.deepEqual(
+      [await textOf('/during'), await aclOf('/during')],
+      ['new secret', 'ip:10.0.0.1:rw'],
+    );
   });
 
   it('leaves /zookeeper alone', async () => {
@@ -211,17 +245,25 @@ describe('beside a running server', () => {
     const names = Array.from({ length: 300 }, (_, i) => `n${i}`);
     await client.create('/quota', '');
     await Promise.all(names.map((it) => client.create(`/quota/${it}`, it)));
+    await client.create('/quota/last', 'old');
+    const to = formatZxid(client.lastZxid);
     await Promise.all(names.map((it) => client.delete(`/quota/${it}`)));
+    await client.setData('/quota/last', 'secret');
+    await client.setAcl('/quota/last', acl('ip:10.0.0.1:r'));
     const shell = (...args: string[]) =>
       picketOutput(['cli', '-server', ensemble.connectString, ...args]);
     await shell('setquota', '-N', '150', '/quota');
-    const { code, output } = await picket('revert', '/quota', '--yes');
+    const { code, output } = await picket('revert', '/quota', '--to', to, '--yes');
     assert.equal(code, ExitCode.outcomeUnknown, output);
-    assert.match(output, /and 280 more[\s\S]*stopped partway: \S+ exceeds a quota/);
+    assert.match(
+      output,
+      /and 281 more[\s\S]*stopped partway: a quota is exceeded at .*\nTo finish/,
+    );
+    assert.equal(await aclOf('/quota/last'), 'ip:10.0.0.1:r');
     await shell('delquota', '/quota');
     const finished = await runPrinted('To finish it', output).awaitSuccess();
-    assert.match(finished, /Reverted 100 znodes/);
-    assert.equal((await client.getChildren('/quota')).length, 300);
+    assert.match(finished, /Reverted 101 znodes/);
+    assert.equal((await client.getChildren('/quota')).length, 301);
   });
 
   it('lets new sequential children sort after the restored ones', async () => {
@@ -256,6 +298,45 @@ describe('beside a running server', () => {
       ['back', readOnly],
     );
     assert.match(await succeed(...args), /Reverted 1 znode/);
+  });
+
+  it('grants an anonymous revert nothing that another local client could use', async (t) => {
+    const login = path.join(path.dirname(config), 'super-login');
+    fs.renameSync(login, `${login}.off`);
+    t.after(() => fs.renameSync(`${login}.off`, login));
+    for (const it of ['/nameless', '/nameless/child'])
+      await client.create(it, '', { acl: acl('ip:10.0.0.1:cdrwa') });
+    await deleteAll('/nameless');
+    await succeed('revert', '/nameless', '--yes');
+    const [last, created] = JSON.parse(await succeed('history', '/nameless', '--json'));
+    assert.match(created.acl, /^ip:10.0.0.1:cdrwa,digest:picket-revert:[^,]+:cdwa$/);
+    assert.equal(last.acl, 'ip:10.0.0.1:cdrwa');
+    assert.deepEqual(await client.getChildren('/nameless'), ['child']);
+  });
+
+  it('does not delete a subtree that it could not create again', async () => {
+    const loginFile = path.join(dir, 'retyping-login');
+    fs.writeFileSync(loginFile, 'ana:secret', { mode: 0o600 });
+    const fill = async (flags: number): Promise<void> => {
+      await client.create('/typed/a', '', { flags });
+      await Promise.all(Array.from({ length: 250 }, (_, i) => client.create(`/typed/a/${i}`, '')));
+    };
+    await client.create('/typed', '', { acl: acl('world:anyone:rd') });
+    await fill(CreateMode.persistent);
+    const to = formatZxid(client.lastZxid);
+    await deleteAll('/typed/a');
+    await fill(CreateMode.container);
+    const { code } = await picket(
+      'revert',
+      '/typed',
+      '--to',
+      to,
+      '--yes',
+      '--login-file',
+      loginFile,
+    );
+    assert.equal(code, ExitCode.denied);
+    assert.equal((await client.getChildren('/typed/a')).length, 250);
   });
 
   it('restores the largest value', async () => {

@@ -15,8 +15,6 @@ const SPACING = [
 const UNTHINNED_FILES = 12;
 /** More than the spacing needs, apart from two files a day. Only a wrong clock reaches it. */
 const FILES_MAX = 64;
-/** A step that exceeds the retention by this much is taken for a jump of the clock. */
-const JUMP_MARGIN_DAYS = 30;
 
 export interface KeptFile {
   readonly timeMs: number;
@@ -87,8 +85,8 @@ function costOfRemoving(
   return (before + after) / gapMs;
 }
 
-/** Null for a jump. */
+/** Null for a jump, which includes any step that would expire everything at once. */
 function stepMs(fromMs: number, toMs: number, days: number): number | null {
   const ms = toMs - fromMs;
-  return ms < -HOUR_MS || ms > (days + JUMP_MARGIN_DAYS) * DAY_MS ? null : Math.max(0, ms);
+  return ms < -HOUR_MS || ms > days * DAY_MS ? null : Math.max(0, ms);
 }

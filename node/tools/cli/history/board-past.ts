@@ -5,7 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import v8 from 'node:v8';
 import { availableMemory } from '../../../common/config/available-memory.ts';
-import { attempt, statOf } from '../../../common/formats/optional-files.ts';
+import { attempt, listOrEmpty, statOf } from '../../../common/formats/optional-files.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { validatePath } from '../../../core/tree/path.ts';
 import type { Zxid } from '../../../core/zxid.ts';
@@ -136,7 +136,10 @@ export class BoardPast {
   private listNamedDirectory(directory: string): StoredState[] {
     const backups = this.listOwnBackups(directory);
     if (backups.length > 0) return backups;
-    throw new CommandError(`--backup: ${directory} has no backup of this ensemble; name a file`);
+    const [newest] = listBackups(listOrEmpty(directory));
+    const example = newest === undefined ? '' : `, such as ${path.join(directory, newest.name)}`;
+    const problem = `${directory} has no backup of this ensemble`;
+    throw new CommandError(`--backup: ${problem}; name a file${example}`);
   }
 
   private listOwnBackups(directory: string): StoredState[] {

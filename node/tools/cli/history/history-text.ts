@@ -14,21 +14,32 @@ import type { Timeline } from '../../../storage/history/timeline.ts';
 import { formatLocalTime } from './when.ts';
 
 const VALUE_LENGTH_MAX = 60;
-const BINARY_BYTES_MAX = 16;
+const CONTEXT_BYTES = 12;
 
 export function formatMoment({ zxid, timeMs }: Moment): string {
   return `zxid ${formatZxid(zxid)} (${formatLocalTime(timeMs)})`;
 }
 
-export function formatValue(data: Data): string {
+/** Starts at byte `start`, or at the character that contains it. */
+export function formatValue(data: Data, lengthMax = VALUE_LENGTH_MAX, start = 0): string {
   if (data === null) return 'null';
-  if (!isUtf8(data)) {
-    const hex = Buffer.from(data.subarray(0, BINARY_BYTES_MAX)).toString('hex');
-    return `hex ${hex}${data.length > BINARY_BYTES_MAX ? `… (${data.length} bytes)` : ''}`;
-  }
-  const characters = [...Buffer.from(data.subarray(0, 4 * VALUE_LENGTH_MAX + 4)).toString()];
-  const quoted = JSON.stringify(characters.slice(0, VALUE_LENGTH_MAX).join(''));
-  return characters.length > VALUE_LENGTH_MAX ? `${quoted}… (${data.length} bytes)` : quoted;
+  const isText = isUtf8(data);
+  let from = start;
+  while (isText && from > 0 && ((data[from] ?? 0) & 0xc0) === 0x80) from -= 1;
+  const part = Buffer.from(data.subarray(from, from + (isText ? 4 * lengthMax : lengthMax / 4)));
+  const text = isText ? [...part.toString()].slice(0, lengthMax).join('') : '';
+  const shown = isText ? JSON.stringify(text) : `hex ${part.toString('hex')}`;
+  const hasMore = from + (isText ? Buffer.byteLength(text) : part.length) < data.length;
+  if (from === 0 && !hasMore) return shown;
+  return `${from > 0 ? '…' : ''}${shown}${hasMore ? '…' : ''} (${data.length} bytes)`;
+}
+
+/** Long values are shown where they begin to differ. */
+export function formatReplacement(from: Data, to: Data): string {
+  const offset = from?.findIndex((byte, index) => byte !== to?.[index]) ?? 0;
+  const same = offset === -1 ? (from?.length ?? 0) : offset;
+  const start = same < VALUE_LENGTH_MAX / 2 ? 0 : same - CONTEXT_BYTES;
+  return [from, to].map((it) => formatValue(it, VALUE_LENGTH_MAX, start)).join(' -> ');
 }
 
 /** Without password hashes, because output gets pasted into chats and bug reports. */
@@ -47,10 +58,15 @@ export function formatType(owner: SessionId): string {
 }
 
 /** The value, and the type and ACL unless they are the usual ones. */
-export function formatContent(data: Data, acl: AclList, owner: SessionId): string {
+export function formatContent(
+  data: Data,
+  acl: AclList,
+  owner: SessionId,
+  lengthMax?: number,
+): string {
   const type = owner.isNone ? [] : [formatType(owner)];
   const access = isSameAcl(acl, OPEN_ACL_UNSAFE) ? [] : [formatAcl(acl)];
-  return [formatValue(data), ...type, ...access].join(', ');
+  return [formatValue(data, lengthMax), ...type, ...access].join(', ');
 }
 
 export function countZnodes(count: number): string {
@@ -61,7 +77,7 @@ export function countZnodes(count: number): string {
 export function describeBeginning({ foundedAt, copiedAt }: Timeline, moment: Moment): string {
   const nothing = `This board has nothing from before ${formatMoment(moment)}`;
   if (moment.zxid === foundedAt)
-    return `${nothing}, when this ensemble began. Name an older backup with --backup`;
+    return `${nothing}, when this ensemble began. Use --backup FILE, without --to`;
   const cause = moment.zxid === copiedAt ? ', when it got a copy of the tree' : '';
   return `${nothing}${cause}. Try another board, or name a backup with --backup`;
 }

@@ -2,6 +2,7 @@
  * `picket revert PATH`: puts a subtree back with ordinary writes. Its present state also comes from
  * the board's files, because replies show neither the type of a znode nor one consistent moment.
  */
+import { randomUUID } from 'node:crypto';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ZooKeeperError } from '../../../client/session/client-error.ts';
@@ -9,11 +10,14 @@ import { ZooKeeperClient } from '../../../client/session/zookeeper-client.ts';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
+import { printable } from '../../../core/printable.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { isInSubtree } from '../../../core/tree/path.ts';
 import { counterOf, formatZxid, type Zxid } from '../../../core/zxid.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { Timeline } from '../../../storage/history/timeline.ts';
+import { OsDisk } from '../../../storage/log/os-disk.ts';
+import { peekJournalId } from '../../../storage/replica/ensemble-file.ts';
 import { askYesOrNo } from '../../management/command/ask.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { POLL_MS } from '../../management/command/poll.ts';
@@ -33,8 +37,13 @@ import { BoardPast, type NamedBackup, type PastOptions } from './board-past.ts';
 import { countZnodes } from './history-text.ts';
 import { planRevert, type RevertPlan } from './revert-plan.ts';
 import { listSteps } from './revert-steps.ts';
-import { describeStored, findTarget, type RevertTarget } from './revert-target.ts';
-import { describeActions, describeLimits, describeSkipped } from './revert-text.ts';
+import { describeStored, findTarget } from './revert-target.ts';
+import {
+  describeActions,
+  describeInterim,
+  describeLimits,
+  describeSkipped,
+} from './revert-text.ts';
 import { RevertWriter } from './revert-writer.ts';
 import type { When } from './when.ts';
 
@@ -48,12 +57,16 @@ export interface RevertOptions extends PastOptions, Omit<ConnectionOptions, 'con
 interface Server {
   readonly target: Target;
   readonly requestBytesMax: number;
+  /** For an interim ACL if there is no other login. It is secret, and the same in the next run. */
+  readonly fallbackLogin: string;
 }
 
 const TIMEOUT_MS = 10_000;
 const OTHER_BOARD = 'Run this command on a board that serves';
 
 export function runRevert(root: string, options: RevertOptions): Promise<number> {
+  // Other commands exit with 0 when their output is closed, which here would pass for success.
+  if (!options.dryRun) process.stdout.removeAllListeners('error').on('error', () => {});
   return runTool('revert', async (progress) => {
     if (isInSubtree(root, '/zookeeper'))
       throw new CommandError('/zookeeper belongs to the servers, and cannot be reverted');
@@ -73,9 +86,12 @@ export function runRevert(root: string, options: RevertOptions): Promise<number>
     progress.clear();
     print(`Revert ${root} to ${target.description}.`, ...target.notes, '');
     if (plan.actions.length === 0) {
-      const history = formatCommand(`history -r ${shellQuote(root)}`, options);
-      const remedy = `To find another moment for --to, run: ${history}`;
-      if (!present.has(root) && !target.state.znodes.has(root))
+      const history = formatCommand(`history -r ${quote(root)}`, options);
+      const remedy =
+        target.state === named
+          ? 'An older backup may differ'
+          : `To find another moment for --to, run: ${history}`;
+      if (!present.has(root) && !target.state.znodes.has(root) && !options.deleteNew)
         throw new CommandError(`${root} did not exist then`, ExitCode.noZnode, remedy);
       print('Nothing to change.', ...describeLimits(plan), remedy);
       return ExitCode.ok;
@@ -83,7 +99,7 @@ export function runRevert(root: string, options: RevertOptions): Promise<number>
     for (const line of [...describeActions(plan, options.dryRun), ...describeLimits(plan)])
       print(line);
     if (options.dryRun) return ExitCode.ok;
-    const finish = formatFinish(root, target, named, options);
+    const finish = formatFinish(root, target.state === named ? null : target.state.zxid, options);
     print('', `To finish after an interruption: ${finish}`);
     print(`To undo this revert: ${formatUndo(root, plan, timeline.end, options)}`);
     await confirm(options);
@@ -102,8 +118,11 @@ async function findServer(past: BoardPast, options: RevertOptions): Promise<Serv
     const config = loadLocalConfig(options.config);
     const context = { opensSession: true, isManaging: true, board: boardAccessOf(config) };
     const target = await resolveCommandTarget('revert', options, context);
-    const requestBytesMax = config.juteMaxBufferBytes;
-    return { target: withReserve(target, config.dataDir, target.hosts[0]), requestBytesMax };
+    return {
+      target: withReserve(target, config.dataDir, target.hosts[0]),
+      requestBytesMax: config.juteMaxBufferBytes,
+      fallbackLogin: `picket-revert:${peekJournalId(new OsDisk(), config) ?? randomUUID()}`,
+    };
   } catch (error) {
     throw error instanceof PermissionDeniedError ? new CommandError(error.message) : error;
   }
@@ -146,27 +165,29 @@ async function write(
   finish: string,
   progress: Progress,
 ): Promise<void> {
-  const { requestBytesMax } = server;
+  const { requestBytesMax, fallbackLogin } = server;
   const skipped = await withClient(server, async (client) => {
-    const steps = listSteps(plan, { ids: await client.whoAmI(), requestBytesMax });
+    const schemes = (await client.whoAmI()).map(({ scheme }) => scheme);
+    const steps = listSteps(plan, { isSuper: schemes.includes('super'), requestBytesMax });
+    const isAnonymous = schemes.every((it) => it === 'ip' || it === 'world');
+    if (isAnonymous && steps.finalAcls.length > 0) await client.addAuth('digest', fallbackLogin);
     const writer = new RevertWriter(client, requestBytesMax);
-    try {
-      await writer.run(steps, (fraction) => progress.show('Writing', fraction));
-    } catch (error) {
-      if (!(error instanceof ZooKeeperError)) throw error;
-      const cause =
-        error.code === ErrorCode.quotaExceeded
-          ? `${error.path} exceeds a quota, or the tree is full`
-          : error.message;
-      const lines = [`the revert stopped partway: ${cause}`, `To finish it, run: ${finish}`];
-      throw failure(lines, ExitCode.outcomeUnknown);
-    }
-    return writer.skipped;
+    const cause = await writer
+      .run(steps, (fraction) => progress.show('Writing', fraction))
+      .catch((error) => (error instanceof ZooKeeperError ? error.message : Promise.reject(error)));
+    if (cause === null) return writer.skipped;
+    const lines = [
+      `the revert stopped partway: ${cause}`,
+      ...describeInterim(writer.withInterimAcl),
+    ];
+    throw failure([...lines, `To finish it, run: ${finish}`], ExitCode.outcomeUnknown);
   });
   progress.clear();
   if (skipped.size === 0) return;
   const reasons = new Set(skipped.values());
-  const login = reasons.has('denied') ? ', with another --login-file or --sasl-file' : '';
+  const login = reasons.has('denied')
+    ? ", with the super user's --login-file or another login"
+    : '';
   const remedy = `Any others were reverted. To see what is left${login}: ${finish}`;
   const exitCode = reasons.has('invalidAcl') ? ExitCode.rejected : ExitCode.conflict;
   throw failure([...describeSkipped(skipped), remedy], login ? ExitCode.denied : exitCode);
@@ -201,25 +222,20 @@ async function withClient<T>(
   }
 }
 
-function formatFinish(
-  root: string,
-  { state }: RevertTarget,
-  named: NamedBackup | null,
-  options: RevertOptions,
-): string {
+/** `zxid` is null for the backup that `--backup` names, whose zxid may mean another state here. */
+function formatFinish(root: string, zxid: Zxid | null, options: RevertOptions): string {
   const flags = [
-    ...(named?.isForeign ? [] : ['--to', formatZxid(state.zxid)]),
+    ...(zxid === null ? [] : ['--to', formatZxid(zxid)]),
     ...(options.backup === undefined ? [] : ['--backup', options.backup]),
     ...(options.deleteNew ? ['--delete-new'] : []),
   ];
-  return formatCommand(`revert ${[root, ...flags].map(shellQuote).join(' ')}`, options);
+  return formatCommand(`revert ${[root, ...flags].map(quote).join(' ')}`, options);
 }
 
+/** It leaves restored ancestors, which may have other children by then. */
 function formatUndo(root: string, plan: RevertPlan, zxid: Zxid, options: RevertOptions): string {
-  const created = plan.actions.filter(({ kind }) => kind === 'create');
-  const top = created.find(({ path }) => isInSubtree(root, path))?.path ?? root;
-  const flag = created.length > 0 ? ' --delete-new' : '';
-  return formatCommand(`revert ${shellQuote(top)} --to ${formatZxid(zxid)}${flag}`, options);
+  const flag = plan.actions.some(({ kind }) => kind === 'create') ? ' --delete-new' : '';
+  return formatCommand(`revert ${quote(root)} --to ${formatZxid(zxid)}${flag}`, options);
 }
 
 /** Repeats the options with which this command reaches its server. */
@@ -231,5 +247,11 @@ function formatCommand(words: `${'history' | 'revert'} ${string}`, options: Reve
     return typeof value === 'string' ? [`--${option.name()}`, value] : [`--${option.name()}`];
   });
   if (options.config !== CONFIG_DEFAULT) flags.unshift('--config', options.config);
-  return [picket(words), ...flags.map(shellQuote)].join(' ');
+  return [picket(words), ...flags.map(quote)].join(' ');
+}
+
+/** The output escapes characters such as U+202E, so Bash gets the bytes of such a word. */
+function quote(word: string): string {
+  if (printable(word) === word) return shellQuote(word);
+  return `$'${Buffer.from(word).toString('hex').replace(/../g, '\\x$&')}'`;
 }

@@ -13,14 +13,16 @@ import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
 import { childPath, parentOf } from '../../../core/tree/path.ts';
 import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
 import { isSameAcl, isSameData } from '../../../storage/history/subtree.ts';
-import type { Counter, RevertPlan } from './revert-plan.ts';
+import type { Action, RevertPlan } from './revert-plan.ts';
 
 /** A request checks only one version, which also matches a znode that was created again. */
-export type Expected = Partial<Pick<ZnodeRecord, 'czxid' | 'version' | 'aversion'>>;
+export type Expected = Pick<ZnodeRecord, 'czxid' | 'version' | 'aversion'>;
 
 export interface WriteStep {
   readonly path: string;
   readonly expected?: Expected;
+  /** The step is skipped if this znode is. */
+  readonly requires?: string;
   readonly ops: readonly MultiOp[];
 }
 
@@ -29,7 +31,7 @@ export interface AclStep {
   readonly expected?: Expected;
   readonly acl: AclList;
   readonly aversion: number;
-  /** Replaces the interim ACL if the znode's write was skipped. */
+  /** Replaces the interim ACL instead, if the znode does not have its old data. */
   readonly previousAcl?: AclList;
 }
 
@@ -40,21 +42,28 @@ export interface RevertSteps {
 }
 
 export interface Caller {
-  /** As `whoAmI` reports them. */
-  readonly ids: readonly Id[];
+  readonly isSuper: boolean;
   readonly requestBytesMax: number;
 }
 
 const PLACEHOLDER_NAME = 'picket-revert-placeholder';
+/** What an interim ACL grants this client. `auth` stands for its logins. */
+const OWN_ENTRY: Acl = { perms: Perms.all & ~Perms.read, id: { scheme: 'auth', id: '' } };
+/** The super user needs no entry, but an ACL must have one. */
+const EMPTY_ENTRY: Acl = { perms: 0, id: ANYONE };
 
 export function listSteps({ actions, counters }: RevertPlan, caller: Caller): RevertSteps {
-  const own = ownEntry(caller.ids);
+  const own = caller.isSuper ? EMPTY_ENTRY : OWN_ENTRY;
   const parents = new Set(
     actions.filter(({ kind }) => kind !== 'change').map(({ path }) => parentOf(path)),
   );
-  const pendingCounters = new Map(counters.map((it) => [it.path, it]));
+  const creates = actions.filter(({ kind }) => kind === 'create' || kind === 'recreate');
+  const lastChildren = new Map(creates.map(({ path }) => [parentOf(path), path]));
+  // An earlier child keeps a container from expiring meanwhile. The last one is still missing after
+  // an interruption, so the next run plans the rest.
+  const shortfalls = new Map(counters.map((it) => [lastChildren.get(it.path), it.shortfall]));
   const [interimAcls, finalAcls]: [AclStep[], AclStep[]] = [[], []];
-  const [deletes, writes]: [WriteStep[], WriteStep[]] = [[], []];
+  const writes = listDeletes(actions);
   for (const action of actions) {
     const { path } = action;
     if (action.kind === 'change') {
@@ -67,37 +76,52 @@ export function listSteps({ actions, counters }: RevertPlan, caller: Caller): Re
         if (hasOtherData || parents.has(path)) {
           interimAcls.push({ ...step, acl: [...intersect(old.acl, now.acl), own] });
           aversion = nextVersion(aversion);
-          finalAcls.push({ ...step, expected: { czxid }, aversion, previousAcl: now.acl });
+          const expected = {
+            czxid,
+            version: hasOtherData ? nextVersion(version) : version,
+            aversion,
+          };
+          finalAcls.push({ ...step, expected, aversion, previousAcl: now.acl });
         } else finalAcls.push(step);
       }
       const ops = [{ type: OpCode.setData, path, data: old.data, version }];
       if (hasOtherData) writes.push({ path, expected: { czxid, version, aversion }, ops });
-      continue;
+    } else if (action.kind !== 'delete') {
+      const ops = placeholderOps(parentOf(path), [EMPTY_ENTRY]);
+      for (let i = shortfalls.get(path) ?? 0; i > 0; i -= 1) writes.push({ path, ops });
+      const { old } = action;
+      // A create has an ACL too, so the largest values do not fit into one.
+      const isTooLarge = estimateBytes(old) > caller.requestBytesMax;
+      const needed =
+        (parents.has(path) ? Perms.create | Perms.delete : 0) | (isTooLarge ? Perms.write : 0);
+      const needsGrant = (own.perms & needed & ~grantedTo(ANYONE, old.acl)) !== 0;
+      const acl = needsGrant ? [...old.acl, own] : old.acl;
+      if (needsGrant) finalAcls.push({ path, acl: old.acl, aversion: 0 });
+      writes.push({ path, ops: [createOp({ ...old, acl, data: isTooLarge ? null : old.data })] });
+      if (isTooLarge)
+        writes.push({ path, ops: [{ type: OpCode.setData, path, data: old.data, version: 0 }] });
     }
-    if (action.kind !== 'create') {
-      const { czxid, version, aversion } = action.now;
-      const ops = [{ type: OpCode.delete, path, version }];
-      deletes.push({ path, expected: { czxid, version, aversion }, ops });
-    }
-    if (action.kind === 'delete') continue;
-    // Before the first child, so that a run that finishes an interrupted one plans the rest.
-    const counter = pendingCounters.get(parentOf(path));
-    pendingCounters.delete(parentOf(path));
-    if (counter !== undefined) writes.push(...skipNumbers(counter, own));
-    const { old } = action;
-    const isTooLarge = estimateBytes(old) > caller.requestBytesMax;
-    const needed =
-      (parents.has(path) ? Perms.create | Perms.delete : 0) | (isTooLarge ? Perms.write : 0);
-    const needsGrant = (own.perms & needed & ~grantedTo(ANYONE, old.acl)) !== 0;
-    const acl = needsGrant ? [...old.acl, own] : old.acl;
-    if (needsGrant) finalAcls.push({ path, acl: old.acl, aversion: 0 });
-    // A create has an ACL too, so the largest values do not fit into one.
-    writes.push({ path, ops: [createOp({ ...old, acl, data: isTooLarge ? null : old.data })] });
-    if (isTooLarge)
-      writes.push({ path, ops: [{ type: OpCode.setData, path, data: old.data, version: 0 }] });
   }
-  deletes.sort((a, b) => b.path.length - a.path.length);
-  return { interimAcls, writes: [...deletes, ...writes], finalAcls };
+  return { interimAcls, writes, finalAcls };
+}
+
+/** Children first. A subtree that is to be recreated goes only once its ACLs have been tried. */
+function listDeletes(actions: readonly Action[]): WriteStep[] {
+  const tops = new Map<string, string>();
+  const trials = new Map<string, WriteStep>();
+  const deletes: WriteStep[] = [];
+  for (const action of actions) {
+    if (action.kind === 'create' || action.kind === 'change') continue;
+    const { path, now } = action;
+    const ops = [{ type: OpCode.delete, path, version: now.version }];
+    const top = action.kind === 'recreate' ? (tops.get(parentOf(path)) ?? path) : path;
+    deletes.push({ path, expected: now, requires: top, ops });
+    if (action.kind === 'delete') continue;
+    tops.set(path, top);
+    const { acl } = action.old;
+    trials.set(JSON.stringify([top, acl]), { path: top, ops: placeholderOps(parentOf(top), acl) });
+  }
+  return [...trials.values(), ...deletes.sort((a, b) => b.path.length - a.path.length)];
 }
 
 /** An upper bound for a request. */
@@ -116,24 +140,13 @@ function createOp({ path, data, acl, ephemeralOwner: owner }: ZnodeRecord): Mult
   return createRequest(OpCode.create, path, data, { acl, ...mode });
 }
 
-/** Each pair is atomic, so no client ever lists the placeholder. */
-function skipNumbers({ path: parent, shortfall }: Counter, own: Acl): WriteStep[] {
+/** Uses up a sequence number. The pair is atomic, so no client ever lists the placeholder. */
+function placeholderOps(parent: string, acl: AclList): MultiOp[] {
   const path = childPath(parent, PLACEHOLDER_NAME);
-  const ops = [
-    createRequest(OpCode.create, path, null, { acl: [own] }),
+  return [
+    createRequest(OpCode.create, path, null, { acl }),
     { type: OpCode.delete, path, version: -1 },
   ];
-  return Array(shortfall).fill({ path, ops });
-}
-
-/** What this client needs in an interim ACL. That is nothing for the super user. */
-function ownEntry(ids: readonly Id[]): Acl {
-  const address = ids.find(({ scheme }) => scheme === 'ip');
-  const isLoggedIn = ids.some(({ scheme }) => scheme !== 'ip' && scheme !== 'world');
-  const id = isLoggedIn ? { scheme: 'auth', id: '' } : address;
-  if (id === undefined || ids.some(({ scheme }) => scheme === 'super'))
-    return { perms: 0, id: ANYONE };
-  return { perms: Perms.all & ~Perms.read, id };
 }
 
 function intersect(a: AclList, b: AclList): AclList {

@@ -1,5 +1,4 @@
 /** Finds the state to which `picket revert` goes back, and says which one it really is. */
-import { picket } from '../../../common/formats/command-text.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import { formatZxid, type Zxid } from '../../../core/zxid.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -20,6 +19,7 @@ export interface RevertTarget {
 
 const CANDIDATES_SHOWN_MAX = 5;
 const SKEW_MS_MAX = 60_000;
+const DELETE_PAUSE_MS_MAX = 10_000;
 
 /** Rejects with a CommandError. */
 export async function findTarget(
@@ -33,11 +33,12 @@ export async function findTarget(
     const zxid = findZxidAt(timeline, when.timeMs);
     const state = await loadState(timeline, zxid, asked);
     if (zxid < timeline.base.zxid) return describeNearest(timeline, state, asked);
-    return { state, description: `its state at ${asked} (zxid ${formatZxid(zxid)})`, notes: [] };
+    const notes = zxid === 0 ? [`That is before anything was written to ${root}.`] : [];
+    return { state, description: `its state at ${asked} (zxid ${formatZxid(zxid)})`, notes };
   }
   const asked = `zxid ${formatZxid(when.zxid)}`;
   if (when.zxid > timeline.end) {
-    const remedy = `choose one from ${picket('history')}`;
+    const remedy = 'choose one from the history';
     throw new CommandError(`--to: the last zxid is ${formatZxid(timeline.end)}; ${remedy}`);
   }
   const state = await loadState(timeline, when.zxid, asked);
@@ -54,45 +55,66 @@ export function describeStored(state: State, notes: readonly string[] = []): Rev
 
 async function findBeforeLastChange(timeline: Timeline, root: string): Promise<RevertTarget> {
   const { changes, ephemeralChanges, base } = timeline;
-  const first = findLastChange(
-    changes.filter((it) => isRevertible(it.path, root) && !ephemeralChanges.has(it)),
-  );
-  if (first !== undefined) {
+  const lasting = changes.filter((it) => isRevertible(it.path, root) && !ephemeralChanges.has(it));
+  const first = findLastChange(lasting);
+  if (first !== undefined && first.zxid > base.zxid) {
     const asked = `just before the change at ${formatMoment(first)}`;
-    const state = await loadState(timeline, first.zxid - 1, `the moment ${asked}`);
-    if (state.zxid < first.zxid - 1) return describeNearest(timeline, state, `the moment ${asked}`);
-    return { state, description: `its state ${asked}`, notes: [] };
+    const state = await loadState(timeline, first.zxid - 1, asked);
+    return { state, description: `its state ${asked}`, notes: describeEarlierDelete(lasting) };
   }
+  const { current } = timeline;
   let newer: Moment = base;
   for await (const state of timeline.loadOlder()) {
     const note =
-      `The journal has no change to ${root}. This is the newest state that differs; what was ` +
-      `written between it and ${formatMoment(newer)} is missing.`;
-    if (differs(state, base, root)) return describeStored(state, [note]);
+      'The journal does not reach back before the last change. This is the newest state that ' +
+      `differs; what was written between it and ${formatMoment(newer)} is missing.`;
+    if (differs(state, current, root)) return describeStored(state, [note]);
     newer = state;
   }
   const remedy = newer.zxid === 0 ? 'Check the path' : describeBeginning(timeline, newer);
-  throw timeline.current.znodes.has(root)
-    ? new CommandError(`this board has no change to ${root} to undo`, ExitCode.rejected, remedy)
+  throw current.znodes.has(root) || first !== undefined
+    ? new CommandError(`this board has no earlier state of ${root}`, ExitCode.rejected, remedy)
     : new CommandError(`this board has no record of ${root}`, ExitCode.noZnode, remedy);
 }
 
 /** Returns its first part: one session's consecutive deletes count as one change. */
 function findLastChange(changes: readonly Change[]): Change | undefined {
-  let index = changes.length - 1;
+  const removals = changes.slice(changes.findLastIndex((it) => !isRemoval(it)) + 1);
   // The leader deletes a container soon after its last child, as a part of the same mistake.
-  const followsChild = (change?: Change, previous?: Change): boolean =>
-    change?.kind === 'expire' &&
-    (previous?.kind === 'delete' || previous?.kind === 'expire') &&
-    parentOf(previous.path) === change.path;
-  while (followsChild(changes[index], changes[index - 1])) index -= 1;
-  const last = changes[index];
-  if (last?.kind !== 'delete') return last;
-  const isPart = (it: Change): boolean =>
-    it.kind === 'expire' || (it.kind === 'delete' && it.session.equals(last.session));
-  const otherZxid = changes.findLast((it) => !isPart(it))?.zxid ?? 0;
+  const emptied = new Set(removals.map(({ path }) => parentOf(path)));
+  const last = changes.findLast(({ kind, path }) => kind !== 'expire' || !emptied.has(path));
+  const mixed = new Set(changes.filter((it) => !isRemoval(it)).map(({ zxid }) => zxid));
   // A multi that also did something else stands alone.
-  return changes.find((it) => it.zxid > otherZxid && it.kind === 'delete') ?? last;
+  if (last?.kind !== 'delete' || mixed.has(last.zxid)) return last;
+  const deleted = new Set<string>();
+  let [first, isInterrupted]: [Change, boolean] = [last, false];
+  for (const change of changes.slice(0, changes.indexOf(last) + 1).reverse()) {
+    if (change.kind === 'expire') continue;
+    if (!change.session.equals(last.session)) {
+      // A recursive delete takes a while, and others go on using the znodes that it will reach.
+      if (!deleted.has(change.path) && !deleted.has(parentOf(change.path))) break;
+      isInterrupted = true;
+      continue;
+    }
+    const isLongBefore = isInterrupted && first.timeMs - change.timeMs > DELETE_PAUSE_MS_MAX;
+    if (mixed.has(change.zxid) || isLongBefore) break;
+    [first, isInterrupted] = [change, false];
+    deleted.add(change.path);
+  }
+  return first;
+}
+
+function isRemoval({ kind }: Change): boolean {
+  return kind === 'delete' || kind === 'expire';
+}
+
+/** An application, or an interrupted revert, may have created znodes since the real mistake. */
+function describeEarlierDelete(changes: readonly Change[]): string[] {
+  const end = changes.findLastIndex(({ kind }) => kind !== 'create') + 1;
+  const first = end < changes.length ? findLastChange(changes.slice(0, end)) : undefined;
+  if (first?.kind !== 'delete') return [];
+  const remedy = `To bring them back, add --to ${formatZxid(first.zxid - 1)}`;
+  return [`Before the latest creates, znodes were deleted at ${formatMoment(first)}. ${remedy}`];
 }
 
 function differs(a: State, b: State, root: string): boolean {

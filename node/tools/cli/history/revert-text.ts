@@ -1,16 +1,24 @@
 /** The preview of `picket revert`, and its report of what it skipped. */
 import { isSameAcl, isSameData } from '../../../storage/history/subtree.ts';
 import { formatTable } from '../common/table-lines.ts';
-import { countZnodes, formatAcl, formatContent, formatType, formatValue } from './history-text.ts';
+import {
+  countZnodes,
+  formatAcl,
+  formatContent,
+  formatReplacement,
+  formatType,
+} from './history-text.ts';
 import type { Action, RevertPlan } from './revert-plan.ts';
 import type { SkipReason } from './revert-writer.ts';
 
 const ACTIONS_SHOWN_MAX = 20;
 const PATHS_SHOWN_MAX = 3;
-const KINDS = ['create', 'change', 'recreate', 'delete'] as const;
+const KINDS = ['delete', 'change', 'recreate', 'create'] as const;
 
 export function describeActions({ actions }: RevertPlan, showsAll: boolean): string[] {
-  const shown = showsAll ? actions : actions.slice(0, ACTIONS_SHOWN_MAX);
+  // What is lost comes first, where a long list does not hide it.
+  const sorted = actions.toSorted((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind));
+  const shown = showsAll ? sorted : sorted.slice(0, ACTIONS_SHOWN_MAX);
   const hidden = actions.length - shown.length;
   const counts = KINDS.flatMap((kind) => {
     const count = actions.filter((it) => it.kind === kind).length;
@@ -59,6 +67,11 @@ export function describeSkipped(skipped: ReadonlyMap<string, SkipReason>): strin
   });
 }
 
+export function describeInterim(paths: ReadonlySet<string>): string[] {
+  if (paths.size === 0) return [];
+  return [`Until it is finished, these may have a stricter ACL: ${listPaths([...paths])}`];
+}
+
 function listPaths(paths: readonly string[]): string {
   const hidden = paths.length - PATHS_SHOWN_MAX;
   return paths.slice(0, PATHS_SHOWN_MAX).join(', ') + (hidden > 0 ? ` and ${hidden} more` : '');
@@ -72,7 +85,7 @@ function describeAction(action: Action): string {
   const { old, now } = action;
   const [oldType, nowType] = [formatType(old.ephemeralOwner), formatType(now.ephemeralOwner)];
   return [
-    isSameData(old.data, now.data) ? [] : `${formatValue(now.data)} -> ${formatValue(old.data)}`,
+    isSameData(old.data, now.data) ? [] : formatReplacement(now.data, old.data),
     oldType === nowType ? [] : `${nowType} -> ${oldType}`,
     isSameAcl(old.acl, now.acl) ? [] : `${formatAcl(now.acl)} -> ${formatAcl(old.acl)}`,
   ]

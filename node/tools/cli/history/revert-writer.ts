@@ -25,20 +25,27 @@ const SKIP_REASONS = new Map<number, SkipReason>([
   [ErrorCode.invalidAcl, 'invalidAcl'],
 ]);
 
+/** The errors after which the connection still works, and nothing of the batch was applied. */
+const REFUSALS = new Map<number, string>([
+  [ErrorCode.quotaExceeded, 'a quota is exceeded'],
+  [ErrorCode.systemError, 'the tree is full'],
+]);
+
 export class RevertWriter {
   /** By path. */
   readonly skipped = new Map<string, SkipReason>();
+  /** The znodes that have an interim ACL, or may have. */
+  readonly withInterimAcl = new Set<string>();
   private readonly client: ZooKeeperClient;
   private readonly batchBytesMax: number;
-  private readonly withInterimAcl = new Set<string>();
 
   constructor(client: ZooKeeperClient, requestBytesMax: number) {
     this.client = client;
     this.batchBytesMax = Math.min(BATCH_BYTES_MAX, requestBytesMax);
   }
 
-  /** Rejects with a ZooKeeperError, such as for a quota or a lost connection. */
-  async run(steps: RevertSteps, onProgress: (fraction: number) => void): Promise<void> {
+  /** Resolves to why it stopped early, or null. Rejects with a ZooKeeperError. */
+  async run(steps: RevertSteps, onProgress: (fraction: number) => void): Promise<string | null> {
     const { interimAcls, writes, finalAcls } = steps;
     const total = interimAcls.length + writes.length + finalAcls.length;
     let done = 0;
@@ -52,9 +59,18 @@ export class RevertWriter {
         onProgress(done / total);
       }
     };
-    await inBatches(interimAcls, (batch) => this.setAcls(batch));
-    await inBatches(writes, (batch) => this.write(batch));
-    await inBatches(finalAcls, (batch) => this.setAcls(batch));
+    let refusal: string | null = null;
+    const withFinalAcl = new Set(finalAcls.map(({ path }) => path));
+    await inBatches(interimAcls, (batch) => this.setAcls(batch, false));
+    try {
+      await inBatches(writes, (batch) => this.write(batch, withFinalAcl));
+    } catch (error) {
+      if (!(error instanceof ZooKeeperError) || !REFUSALS.has(error.code)) throw error;
+      refusal = `${REFUSALS.get(error.code)} at ${error.path}`;
+      for (const { path } of writes.slice(done - interimAcls.length)) this.skip(path, error.code);
+    }
+    await inBatches(finalAcls, (batch) => this.setAcls(batch, true));
+    return refusal;
   }
 
   private *split<T extends AclStep | WriteStep>(steps: readonly T[]): Generator<T[]> {
@@ -72,63 +88,70 @@ export class RevertWriter {
     if (batch.length > 0) yield batch;
   }
 
-  private async setAcls(batch: readonly AclStep[]): Promise<void> {
+  private async setAcls(batch: readonly AclStep[], isFinal: boolean): Promise<void> {
     const { skipped, withInterimAcl } = this;
-    // A skipped znode must not keep its interim ACL.
-    const due = batch.filter(({ path }) => !skipped.has(path) || withInterimAcl.has(path));
+    await this.verify(batch.filter(({ path }) => !skipped.has(path)));
     const set = async ({ path, acl, previousAcl = acl, aversion }: AclStep): Promise<void> => {
+      // A skipped znode must not keep its interim ACL.
+      if (skipped.has(path) && !withInterimAcl.has(path)) return;
+      if (!isFinal) withInterimAcl.add(path);
       try {
         await this.client.setAcl(path, skipped.has(path) ? previousAcl : acl, aversion);
-        withInterimAcl.add(path);
+        if (isFinal) withInterimAcl.delete(path);
       } catch (error) {
         if (!isSkippable(error)) throw error;
+        if (!isFinal) withInterimAcl.delete(path);
         this.skip(path, error.code);
       }
     };
-    await Promise.all((await this.verify(due)).map(set));
+    await Promise.all(batch.map(set));
   }
 
-  private async write(batch: readonly WriteStep[]): Promise<void> {
-    const remaining = (): WriteStep[] => batch.filter(({ path }) => !this.skipped.has(path));
+  private async write(batch: readonly WriteStep[], withFinalAcl: Set<string>): Promise<void> {
+    const { skipped } = this;
+    const remaining = (): WriteStep[] =>
+      batch.filter(({ path, requires = path }) => {
+        const reason = skipped.get(path) ?? skipped.get(requires);
+        if (reason !== undefined) skipped.set(path, reason);
+        return reason === undefined;
+      });
     for (;;) {
       await this.verify(remaining());
-      const ops = remaining().flatMap((it) => it.ops);
-      const [first] = ops;
+      const parts = remaining().flatMap(({ path, ops }) => ops.map((op) => ({ path, op })));
+      const [first] = parts;
       if (first === undefined) return;
       try {
         // The largest values do not fit into a multi.
-        if (ops.length === 1 && first.type === OpCode.setData)
-          await this.client.setData(first.path, first.data, first.version);
-        else await this.client.multi(ops);
+        if (parts.length === 1 && first.op.type === OpCode.setData)
+          await this.client.setData(first.path, first.op.data, first.op.version);
+        else await this.client.multi(parts.map(({ op }) => op));
+        for (const { op } of parts)
+          if ('acl' in op && withFinalAcl.has(op.path)) this.withInterimAcl.add(op.path);
         return;
       } catch (error) {
         if (!isSkippable(error)) throw error;
-        const failed = ops[error instanceof MultiError ? error.index : 0] ?? first;
+        const failed = parts[error instanceof MultiError ? error.index : 0] ?? first;
         this.skip(failed.path, error.code);
       }
     }
   }
 
-  /** Skips the znodes that are no longer those of the preview, and returns the other steps. */
-  private async verify<T extends AclStep | WriteStep>(steps: readonly T[]): Promise<T[]> {
+  /** Skips the znodes that are no longer those of the preview. */
+  private async verify(steps: readonly (AclStep | WriteStep)[]): Promise<void> {
     if (steps.some(({ expected }) => expected !== undefined)) await this.client.sync('/');
-    const isExpected = async ({ path, expected }: T): Promise<boolean> => {
-      if (expected === undefined) return true;
+    const check = async ({ path, expected }: AclStep | WriteStep): Promise<void> => {
+      if (expected === undefined) return;
       try {
         // Unlike `exists`, this also works with only the admin permission of an interim ACL.
         const { stat } = await this.client.getAcl(path);
-        const { czxid, version, aversion } = { ...stat, ...expected };
-        if (stat.czxid === czxid && stat.version === version && stat.aversion === aversion)
-          return true;
-        this.skip(path, ErrorCode.badVersion);
+        const fields = ['czxid', 'version', 'aversion'] as const;
+        if (fields.some((it) => stat[it] !== expected[it])) this.skip(path, ErrorCode.badVersion);
       } catch (error) {
         if (!isSkippable(error)) throw error;
         this.skip(path, error.code);
       }
-      return false;
     };
-    const results = await Promise.all(steps.map(isExpected));
-    return steps.filter((_, index) => results[index]);
+    await Promise.all(steps.map(check));
   }
 
   private skip(path: string, code: number): void {

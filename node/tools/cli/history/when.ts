@@ -1,14 +1,15 @@
 /** Parses and prints moments: zxids, local times, and durations that mean "ago". */
 import { InvalidArgumentError } from 'commander';
 import type { Zxid } from '../../../core/zxid.ts';
+import { HOUR_MS } from '../common/duration.ts';
 
 export type When = { readonly zxid: Zxid } | { readonly timeMs: number };
 
-const DAY_MS = 86_400_000;
+const DAY_MS = 24 * HOUR_MS;
 const UNIT_MS: Readonly<Record<string, number>> = {
   s: 1000,
   m: 60_000,
-  h: 3_600_000,
+  h: HOUR_MS,
   d: DAY_MS,
   w: 7 * DAY_MS,
 };
@@ -20,6 +21,11 @@ export function parseWhen(input: string): When {
   if (/^0x[0-9a-f]+$/i.test(text) && Number.isSafeInteger(Number(text)))
     return { zxid: Number(text) };
   const timeMs = parseAgo(text) ?? parseDateTime(text);
+  const isLocal = /:\d\d(\.\d+)?$/.test(text) && !/[+-]\d\d:\d\d$/.test(text);
+  if (isLocal && timeMs > 0 && formatLocalTime(timeMs) === formatLocalTime(timeMs + HOUR_MS)) {
+    const remedy = 'Add its offset, such as +02:00, or give a zxid.';
+    throw new InvalidArgumentError(`Summer time ended then, so it occurred twice. ${remedy}`);
+  }
   if (!Number.isNaN(new Date(timeMs).getTime())) return { timeMs };
   throw new InvalidArgumentError(
     "It must be a zxid such as 0x100000002, a time such as '2027-01-04 18:30' or 18:30, or a " +

@@ -28,6 +28,8 @@ export interface HistoryOptions extends PastOptions, Omit<ConnectionOptions, 'co
 }
 
 const QUERY_TIMEOUT_MS = 2000;
+/** The versions of one JSON setting often differ only near their end. */
+const SINGLE_VALUE_LENGTH_MAX = 1000;
 const CHUNK_LENGTH = 64 * 1024;
 
 export function runHistory(path: string, options: HistoryOptions): Promise<number> {
@@ -103,7 +105,7 @@ function toText(entry: Entry, options: HistoryOptions): string {
     change: kindOf(entry),
     session: 'session' in entry && !entry.session.isNone ? `${entry.session}` : '-',
     path: entry.path,
-    value: describeValue(entry),
+    value: describeValue(entry, options.recursive ? undefined : SINGLE_VALUE_LENGTH_MAX),
   };
   return formatRow(row, options);
 }
@@ -112,12 +114,12 @@ function kindOf(entry: Entry): string {
   return entry.kind === 'state' && entry.znode === undefined ? 'absent' : entry.kind;
 }
 
-function describeValue(entry: Exclude<Entry, Gap>): string {
-  if (entry.kind === 'create') return formatContent(entry.data, entry.acl, entry.owner);
-  if (entry.kind === 'set') return formatValue(entry.data);
+function describeValue(entry: Exclude<Entry, Gap>, lengthMax: number | undefined): string {
+  if (entry.kind === 'create') return formatContent(entry.data, entry.acl, entry.owner, lengthMax);
+  if (entry.kind === 'set') return formatValue(entry.data, lengthMax);
   if (entry.kind === 'acl') return formatAcl(entry.acl);
   if (entry.kind !== 'state' || entry.znode === undefined) return '';
-  return formatContent(entry.znode.data, entry.znode.acl, entry.znode.ephemeralOwner);
+  return formatContent(entry.znode.data, entry.znode.acl, entry.znode.ephemeralOwner, lengthMax);
 }
 
 function toJson(entry: Entry): object {

@@ -72,7 +72,7 @@ test('too little space makes the month sparser, not shorter', () => {
 });
 
 test('a jump of the clock neither deletes everything nor keeps everything', () => {
-  for (const offsetMs of [-START_MS, -YEAR_MS, -90 * DAY_MS, 90 * DAY_MS, 10 * YEAR_MS]) {
+  for (const offsetMs of [-START_MS, -YEAR_MS, -90 * DAY_MS, 32 * DAY_MS, 10 * YEAR_MS]) {
     for (const wrongDays of [0.2, 36]) {
       const label = `${offsetMs} ms for ${wrongDays} days`;
       const server = new Server(4);
@@ -98,5 +98,5 @@ test('states survive steps of a week until they are too old, and none survives 0
   const files = [0, 1000, 7 * DAY_MS].map((timeMs) => ({ timeMs, bytes: 1 }));
   const count = (day: number, days = DAYS): number =>
     thin(files, { nowMs: day * DAY_MS, days, bytesMax: 9 }).length;
-  assert.deepEqual([count(7), count(28), count(35), count(42), count(7, 0)], [3, 3, 1, 0, 0]);
+  assert.deepEqual([count(7), count(28), count(35), count(7, 0)], [3, 3, 1, 0]);
 });

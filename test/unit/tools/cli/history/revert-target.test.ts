@@ -43,12 +43,33 @@ describe('without --to', () => {
     assert.equal((await find(board)).state.zxid, first - 1);
   });
 
+  it('sees a recursive delete whole, although a sensor wrote in between', async () => {
+    for (const pauseMs of [0, MINUTE_MS]) {
+      const board = await boardWith('/a', '/a/1', '/a/sensor');
+      const first = await board.commit(deleted('/a/1'));
+      await board.commit(written('/a/sensor', '21'), OTHER_SESSION);
+      board.timeMs -= 2 * MINUTE_MS - pauseMs;
+      const second = await board.commit(deleted('/a/sensor'));
+      await board.commit(deleted('/a'));
+      assert.equal((await find(board)).state.zxid, (pauseMs === 0 ? first : second) - 1);
+    }
+  });
+
+  it('names the delete that precedes the latest creates', async () => {
+    const board = await boardWith('/a', '/a/1');
+    for (const it of ['/a/1', '/a']) await board.commit(deleted(it));
+    await board.commit(created('/a'), OTHER_SESSION);
+    assert.match((await find(board)).notes.join(), /add --to 0x100000002$/);
+  });
+
   it('takes the expiry of a container as a part of the delete of its last child', async () => {
-    const board = await boardWith('/a', '/a/1', '/a/ttl');
+    const board = await boardWith('/a', '/a/1', '/a/1/x', '/a/2', '/a/2/x', '/a/ttl');
     const expiry = await board.commit({ type: OpCode.deleteContainer, path: '/a/ttl' }, NO_SESSION);
     assert.equal((await find(board)).state.zxid, expiry - 1);
-    const first = await board.commit(deleted('/a/1'));
-    await board.commit({ type: OpCode.deleteContainer, path: '/a' }, NO_SESSION);
+    const first = await board.commit(deleted('/a/1/x'));
+    await board.commit(deleted('/a/2/x'));
+    for (const path of ['/a/1', '/a/2', '/a'])
+      await board.commit({ type: OpCode.deleteContainer, path }, NO_SESSION);
     assert.equal((await find(board)).state.zxid, first - 1);
   });
 
@@ -78,6 +99,19 @@ describe('without --to', () => {
     assert.match(notes.join(), /newest state that differs.* zxid 0x100000005 .* is missing/);
   });
 
+  it('is not misled by an ephemeral znode that is older than the journal', async () => {
+    const board = await boardWith('/a');
+    const good = await board.commit(created('/a/lock', '', true));
+    await board.keep();
+    await board.commit(written('/a', 'bad'));
+    await board.keep();
+    await board.commit(created('/other'));
+    await board.compact();
+    await board.commit(deleted('/a/lock'));
+    await board.compact(false);
+    assert.equal((await find(board)).state.zxid, good);
+  });
+
   it('refuses if it knows no change', async () => {
     const board = await boardWith('/other');
     await assert.rejects(find(board), /no record of \/a/);
@@ -85,7 +119,7 @@ describe('without --to', () => {
     await assert.rejects(find(board), /no record of \/a.*copy of the tree\. Try another board/);
     await board.commit(created('/a'));
     await board.compact();
-    await assert.rejects(find(board), /no change to \/a to undo.*Try another board/);
+    await assert.rejects(find(board), /no earlier state of \/a.*Try another board/);
   });
 });
 
@@ -162,6 +196,8 @@ it('parses zxids, local times and durations', (t) => {
     const when = parseWhen(text);
     assert.equal('timeMs' in when && formatLocalTime(when.timeMs), expected, text);
   }
+  assert.throws(() => parseWhen('2026-10-25 01:30'), /occurred twice/);
+  assert.deepEqual(parseWhen('2026-10-25 01:30+01:00'), { timeMs: Date.UTC(2026, 9, 25, 0, 30) });
   const invalid = '|10|-5m|10 m|3y|0x|0xffffffffffffffff|2027-02-30|2027-01-01 25:00|1/2/2027|1e9w';
   for (const text of [...invalid.split('|'), `${'9'.repeat(20)}w`])
     assert.throws(() => parseWhen(text), /must be a zxid/, text);
