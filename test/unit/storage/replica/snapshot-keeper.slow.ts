@@ -121,10 +121,11 @@ test('old snapshots expire on a quiet server, which then has no timer left', () 
 test('with a clock that is years off, they expire one by one', () => {
   const futureMs = 100 * 365 * DAY_MS;
   const server = start(plant(plant(new SimDisk(), 1, futureMs), 2, futureMs));
-  for (const expected of [[1, 2], [2], []]) {
-    pass(server, 0.4 * DAY_MS);
-    assert.deepEqual(zxidsOf(server), expected);
-  }
+  const after = (hours: number) => {
+    pass(server, (hours * DAY_MS) / 24);
+    return zxidsOf(server);
+  };
+  assert.deepEqual([after(0.5), after(1), after(11), after(1)], [[1, 2], [2], [2], []]);
 });
 
 test('0 days deletes what was kept', () => {
