@@ -15,6 +15,8 @@ const SPACING = [
 const UNTHINNED_FILES = 12;
 /** More than the spacing needs, apart from two files a day. Only a wrong clock reaches it. */
 const FILES_MAX = 64;
+/** A running server notices within this time that its newest file has expired. */
+const EXPIRY_WINDOW_MS = 2 * HOUR_MS;
 
 export interface KeptFile {
   readonly timeMs: number;
@@ -85,8 +87,8 @@ function costOfRemoving(
   return (before + after) / gapMs;
 }
 
-/** Null for a jump, which includes any step that would expire everything at once. */
+/** Null for a jump. A step past the retention is one, or a wrong clock would expire everything. */
 function stepMs(fromMs: number, toMs: number, days: number): number | null {
   const ms = toMs - fromMs;
-  return ms < -HOUR_MS || ms > days * DAY_MS ? null : Math.max(0, ms);
+  return ms < -HOUR_MS || ms > days * DAY_MS + EXPIRY_WINDOW_MS ? null : Math.max(0, ms);
 }
