@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
+import { keptName, listKept } from '../../../../node/storage/log/snapshots/kept-names.ts';
 import { thin } from '../../../../node/storage/log/snapshots/kept-thinning.ts';
 
 const HOUR_MS = 3_600_000;
@@ -62,6 +63,13 @@ test('a value of three hours yesterday, or of two days this month, is in a snaps
       assert.ok(server.oldestDays < DAYS && server.kept.length <= 50, `seed ${seed}`);
     });
   }
+});
+
+test('the names of kept files stay as they are stored', () => {
+  const name = '0000000300001004-1799087689824-236f12fce55f81d4.snap';
+  const fields = { zxid: 0x3_0000_1004, timeMs: 1_799_087_689_824, ensembleId: '236f12fce55f81d4' };
+  assert.deepEqual(listKept([name, 'notes.txt']), [{ name, ...fields }]);
+  assert.equal(keptName(fields), name);
 });
 
 test('too little space makes the month sparser, not shorter', () => {
