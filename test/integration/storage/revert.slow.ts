@@ -321,11 +321,12 @@ describe('beside a running server', () => {
       await client.create('/typed/a', '', { flags });
       await Promise.all(Array.from({ length: 250 }, (_, i) => client.create(`/typed/a/${i}`, '')));
     };
-    await client.create('/typed', '', { acl: acl('world:anyone:rd') });
+    await client.create('/typed', '');
     await fill(CreateMode.persistent);
     const to = formatZxid(client.lastZxid);
     await deleteAll('/typed/a');
     await fill(CreateMode.container);
+    await client.setAcl('/typed', acl('world:anyone:rd'));
     const { code } = await picket(
       'revert',
       '/typed',
@@ -337,6 +338,8 @@ describe('beside a running server', () => {
     );
     assert.equal(code, ExitCode.denied);
     assert.equal((await client.getChildren('/typed/a')).length, 250);
+    assert.match(await succeed('revert', '/typed/a', '--to', to, '--yes'), /Reverted 251 znodes/);
+    assert.match(await succeed('revert', '/typed/a', '--to', to), /Nothing to change/);
   });
 
   it('restores the largest value', async () => {
@@ -359,12 +362,17 @@ describe('beside a running server', () => {
     const to = formatZxid(client.lastZxid + 1);
     await client.create('/filler', '');
     await succeed('backup', own, '--allow-same-disk');
+    await client.setData('/filler', 'after the backup');
     await client.setData('/saved', 'overwritten');
+    const unconfirmed = await picket('revert', '/saved', '--backup', own);
     await until('the journal to lose the change', 120_000, async () => {
       for (let i = 0; i < 20; i += 1) await client.setData('/filler', Buffer.alloc(1_000_000));
       return / set /.test(await succeed('history', '/saved')) ? undefined : true;
     });
 
+    const late = await runPrinted('To finish', unconfirmed.stdout).awaitExit(60_000);
+    assert.equal(late.code, ExitCode.rejected, late.output);
+    assert.match(late.output, /no longer has that state. Try another board, or omit --exact/);
     const listed = await succeed('history', '/saved', '--backup', own);
     assert.match(listed, new RegExp(`may be missing.\n.* ${to} +state +- +"backed up"`));
     assert.match(await succeed('revert', '/saved', '--backup', own, '--yes'), /from .*\.backup/);

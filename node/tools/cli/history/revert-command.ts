@@ -49,6 +49,7 @@ import type { When } from './when.ts';
 
 export interface RevertOptions extends PastOptions, Omit<ConnectionOptions, 'config'> {
   readonly to?: When;
+  readonly exact: boolean;
   readonly deleteNew: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -81,8 +82,15 @@ export function runRevert(root: string, options: RevertOptions): Promise<number>
       named !== null && options.to === undefined
         ? describeStored(named, named.isForeign ? [FOREIGN_NOTE] : [])
         : await findTarget(timeline, root, options.to);
+    if (options.exact && target.isSubstitute) {
+      const remedy = 'Try another board, or omit --exact to see the nearest earlier one';
+      throw new CommandError('this board no longer has that state', ExitCode.rejected, remedy);
+    }
     const present = timeline.current.znodes;
-    const plan = planRevert(root, target.state.znodes, present, options.deleteNew);
+    const plan = planRevert(root, target.state.znodes, present, {
+      deletesNew: options.deleteNew,
+      requestBytesMax: server.requestBytesMax,
+    });
     progress.clear();
     print(`Revert ${root} to ${target.description}.`, ...target.notes, '');
     if (plan.actions.length === 0) {
@@ -225,7 +233,7 @@ async function withClient<T>(
 /** `zxid` is null for the backup that `--backup` names, whose zxid may mean another state here. */
 function formatFinish(root: string, zxid: Zxid | null, options: RevertOptions): string {
   const flags = [
-    ...(zxid === null ? [] : ['--to', formatZxid(zxid)]),
+    ...(zxid === null ? [] : ['--to', formatZxid(zxid), '--exact']),
     ...(options.backup === undefined ? [] : ['--backup', options.backup]),
     ...(options.deleteNew ? ['--delete-new'] : []),
   ];
@@ -235,7 +243,7 @@ function formatFinish(root: string, zxid: Zxid | null, options: RevertOptions): 
 /** It leaves restored ancestors, which may have other children by then. */
 function formatUndo(root: string, plan: RevertPlan, zxid: Zxid, options: RevertOptions): string {
   const flag = plan.actions.some(({ kind }) => kind === 'create') ? ' --delete-new' : '';
-  return formatCommand(`revert ${quote(root)} --to ${formatZxid(zxid)}${flag}`, options);
+  return formatCommand(`revert ${quote(root)} --to ${formatZxid(zxid)} --exact${flag}`, options);
 }
 
 /** Repeats the options with which this command reaches its server. */

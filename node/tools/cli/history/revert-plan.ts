@@ -1,4 +1,5 @@
 /** Compares a subtree with an earlier state of it, and decides what `picket revert` changes. */
+import type { MultiOp } from '../../../core/request/requests.ts';
 import { isInSubtree, parentOf } from '../../../core/tree/path.ts';
 import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
 import {
@@ -9,15 +10,22 @@ import {
 } from '../../../storage/history/subtree.ts';
 
 /** `recreate`: no request changes the type of a znode, so it and its descendants are replaced. */
+export interface Replacement {
+  readonly kind: 'change' | 'recreate';
+  readonly path: string;
+  readonly old: ZnodeRecord;
+  readonly now: ZnodeRecord;
+}
+
 export type Action =
   | { readonly kind: 'create'; readonly path: string; readonly old: ZnodeRecord }
   | { readonly kind: 'delete'; readonly path: string; readonly now: ZnodeRecord }
-  | {
-      readonly kind: 'change' | 'recreate';
-      readonly path: string;
-      readonly old: ZnodeRecord;
-      readonly now: ZnodeRecord;
-    };
+  | Replacement;
+
+export interface PlanOptions {
+  readonly deletesNew: boolean;
+  readonly requestBytesMax: number;
+}
 
 /** A parent whose sequence counter would be too low for the sequential children that it gets. */
 export interface Counter {
@@ -38,10 +46,14 @@ export interface RevertPlan {
   readonly blockedByEphemerals: readonly string[];
   /** Their type differs, but replacing them would delete newer znodes. */
   readonly blockedByNewer: readonly string[];
+  /** Their type differs, but replacing them in several transactions could stop after the deletes. */
+  readonly blockedBySize: readonly string[];
 }
 
 /** Skipping a number costs a create and a delete, which watches and MQTT also see. */
-export const SKIPPED_NUMBERS_MAX = 20_000;
+const SKIPPED_NUMBERS_MAX = 20_000;
+export const PLACEHOLDER_NAME = 'picket-revert-placeholder';
+const RECREATED_ZNODES_MAX = 1000;
 
 export function isRevertible(path: string, root: string): boolean {
   return isInSubtree(path, root) && !isInSubtree(path, '/zookeeper');
@@ -52,7 +64,7 @@ export function planRevert(
   root: string,
   past: Subtree,
   present: Subtree,
-  deletesNew: boolean,
+  { deletesNew, requestBytesMax }: PlanOptions,
 ): RevertPlan {
   const lastingIn = (subtree: Subtree): Subtree =>
     new Map([...subtree].filter(([path, it]) => isRevertible(path, root) && !isEphemeral(it)));
@@ -67,7 +79,16 @@ export function planRevert(
   const aboveNewer = new Set(deletesNew ? [] : added.flatMap(({ path }) => ancestorsOf(path)));
   const actions: Action[] = [];
   const [newer, blockedByEphemerals, blockedByNewer]: [string[], string[], string[]] = [[], [], []];
+  const blockedBySize: string[] = [];
   const recreated = new Set<string>();
+  let sizes: Map<string, number> | undefined;
+  const isTooLarge = (path: string): boolean => {
+    sizes ??= measureSubtrees(
+      [...olds.values()].filter((it) => nows.has(it.path)),
+      requestBytesMax,
+    );
+    return (sizes.get(path) ?? 0) > 1;
+  };
   for (const old of parentsFirst([...olds.values()])) {
     const { path } = old;
     const now = nows.get(path);
@@ -80,6 +101,7 @@ export function planRevert(
     const hasOtherType = !old.ephemeralOwner.equals(now.ephemeralOwner);
     if (hasOtherType && aboveEphemerals.has(path)) blockedByEphemerals.push(path);
     else if (hasOtherType && aboveNewer.has(path)) blockedByNewer.push(path);
+    else if (hasOtherType && isTooLarge(path)) blockedBySize.push(path);
     else if (hasOtherType || recreated.has(parentOf(path))) recreated.add(path);
     if (recreated.has(path)) actions.push({ kind: 'recreate', path, old, now });
     else if (!isSameData(old.data, now.data) || !isSameAcl(old.acl, now.acl))
@@ -92,7 +114,26 @@ export function planRevert(
     else actions.push({ kind: 'delete', path, now });
   }
   const counters = planCounters(actions, past, present);
-  return { actions, ...counters, newer, blockedByEphemerals, blockedByNewer };
+  return { actions, ...counters, newer, blockedByEphemerals, blockedByNewer, blockedBySize };
+}
+
+/** An upper bound for a request. */
+export function estimateBytes(op: MultiOp | ZnodeRecord): number {
+  const aclBytes = 'acl' in op ? Buffer.byteLength(JSON.stringify(op.acl)) : 0;
+  const dataBytes = 'data' in op ? (op.data?.length ?? 0) : 0;
+  return 64 + Buffer.byteLength(op.path) + aclBytes + dataBytes;
+}
+
+/** The share of one multi that it takes to delete and create each subtree. */
+function measureSubtrees(znodes: readonly ZnodeRecord[], bytesMax: number): Map<string, number> {
+  const shares = new Map<string, number>();
+  for (const znode of znodes) {
+    const bytes = estimateBytes(znode) + estimateBytes({ ...znode, data: null });
+    const share = Math.max(bytes / bytesMax, 1 / RECREATED_ZNODES_MAX);
+    for (const path of [znode.path, ...ancestorsOf(znode.path)])
+      shares.set(path, (shares.get(path) ?? 0) + share);
+  }
+  return shares;
 }
 
 /**

@@ -13,22 +13,28 @@ import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
 import { childPath, parentOf } from '../../../core/tree/path.ts';
 import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
 import { isSameAcl, isSameData } from '../../../storage/history/subtree.ts';
-import type { Action, RevertPlan } from './revert-plan.ts';
+import {
+  type Action,
+  type Counter,
+  estimateBytes,
+  PLACEHOLDER_NAME,
+  type Replacement,
+  type RevertPlan,
+} from './revert-plan.ts';
 
 /** A request checks only one version, which also matches a znode that was created again. */
-export type Expected = Pick<ZnodeRecord, 'czxid' | 'version' | 'aversion'>;
+export type Expected = Pick<ZnodeRecord, 'path' | 'czxid' | 'version' | 'aversion'>;
 
+/** Atomic. */
 export interface WriteStep {
   readonly path: string;
-  readonly expected?: Expected;
-  /** The step is skipped if this znode is. */
-  readonly requires?: string;
+  readonly expected: readonly Expected[];
   readonly ops: readonly MultiOp[];
 }
 
 export interface AclStep {
   readonly path: string;
-  readonly expected?: Expected;
+  readonly expected: readonly Expected[];
   readonly acl: AclList;
   readonly aversion: number;
   /** Replaces the interim ACL instead, if the znode does not have its old data. */
@@ -46,7 +52,6 @@ export interface Caller {
   readonly requestBytesMax: number;
 }
 
-const PLACEHOLDER_NAME = 'picket-revert-placeholder';
 /** What an interim ACL grants this client. `auth` stands for its logins. */
 const OWN_ENTRY: Acl = { perms: Perms.all & ~Perms.read, id: { scheme: 'auth', id: '' } };
 /** The super user needs no entry, but an ACL must have one. */
@@ -57,13 +62,35 @@ export function listSteps({ actions, counters }: RevertPlan, caller: Caller): Re
   const parents = new Set(
     actions.filter(({ kind }) => kind !== 'change').map(({ path }) => parentOf(path)),
   );
-  const creates = actions.filter(({ kind }) => kind === 'create' || kind === 'recreate');
-  const lastChildren = new Map(creates.map(({ path }) => [parentOf(path), path]));
-  // An earlier child keeps a container from expiring meanwhile. The last one is still missing after
-  // an interruption, so the next run plans the rest.
-  const shortfalls = new Map(counters.map((it) => [lastChildren.get(it.path), it.shortfall]));
   const [interimAcls, finalAcls]: [AclStep[], AclStep[]] = [[], []];
-  const writes = listDeletes(actions);
+  /** Grants this client what it needs after the create, until the final ACL. */
+  const create = (old: ZnodeRecord, perms = 0): MultiOp => {
+    const { path, acl } = old;
+    const needed = perms | (parents.has(path) ? Perms.create | Perms.delete : 0);
+    if ((own.perms & needed & ~grantedTo(ANYONE, acl)) === 0) return createOp(old);
+    finalAcls.push({ path, expected: [], acl, aversion: 0 });
+    return createOp({ ...old, acl: [...acl, own] });
+  };
+  const writes: WriteStep[] = actions
+    .flatMap((it) => (it.kind === 'delete' ? it.now : []))
+    .reverse()
+    .map((now) => ({ path: now.path, expected: [now], ops: [deleteOp(now)] }));
+  for (const [path, group] of groupRecreates(actions)) {
+    const expected = group.map(({ now }) => now).reverse();
+    const ops = [...expected.map(deleteOp), ...group.map(({ old }) => create(old))];
+    writes.push({ path, expected, ops });
+  }
+  // Numbers are skipped before a parent's last child. The others keep a container from expiring
+  // meanwhile, and after an interruption, the missing one makes the next run plan the rest.
+  const creates = actions.filter(({ kind }) => kind === 'create');
+  const lastChildren = new Map(creates.map(({ path }) => [parentOf(path), path]));
+  const byLastChild = new Map(counters.map((it) => [lastChildren.get(it.path), it]));
+  const skipNumbers = (path: string, counter: Counter | undefined): void => {
+    if (counter === undefined) return;
+    const step = { path, expected: [], ops: placeholderOps(counter.path) };
+    for (let i = 0; i < counter.shortfall; i += 1) writes.push(step);
+  };
+  for (const it of counters) if (!lastChildren.has(it.path)) skipNumbers(it.path, it);
   for (const action of actions) {
     const { path } = action;
     if (action.kind === 'change') {
@@ -72,63 +99,54 @@ export function listSteps({ actions, counters }: RevertPlan, caller: Caller): Re
       let { aversion } = now;
       const hasOtherData = !isSameData(old.data, now.data);
       if (!isSameAcl(old.acl, now.acl)) {
-        const step = { path, expected: { czxid, version, aversion }, acl: old.acl, aversion };
+        const step = { path, expected: [now], acl: old.acl, aversion };
         if (hasOtherData || parents.has(path)) {
           interimAcls.push({ ...step, acl: [...intersect(old.acl, now.acl), own] });
           aversion = nextVersion(aversion);
-          const expected = {
+          const written = {
+            path,
             czxid,
-            version: hasOtherData ? nextVersion(version) : version,
             aversion,
+            version: hasOtherData ? nextVersion(version) : version,
           };
-          finalAcls.push({ ...step, expected, aversion, previousAcl: now.acl });
+          finalAcls.push({ ...step, expected: [written], aversion, previousAcl: now.acl });
         } else finalAcls.push(step);
       }
       const ops = [{ type: OpCode.setData, path, data: old.data, version }];
-      if (hasOtherData) writes.push({ path, expected: { czxid, version, aversion }, ops });
-    } else if (action.kind !== 'delete') {
-      const ops = placeholderOps(parentOf(path), [EMPTY_ENTRY]);
-      for (let i = shortfalls.get(path) ?? 0; i > 0; i -= 1) writes.push({ path, ops });
+      if (hasOtherData) writes.push({ path, expected: [{ path, czxid, version, aversion }], ops });
+    } else if (action.kind === 'create') {
       const { old } = action;
+      skipNumbers(path, byLastChild.get(path));
       // A create has an ACL too, so the largest values do not fit into one.
-      const isTooLarge = estimateBytes(old) > caller.requestBytesMax;
-      const needed =
-        (parents.has(path) ? Perms.create | Perms.delete : 0) | (isTooLarge ? Perms.write : 0);
-      const needsGrant = (own.perms & needed & ~grantedTo(ANYONE, old.acl)) !== 0;
-      const acl = needsGrant ? [...old.acl, own] : old.acl;
-      if (needsGrant) finalAcls.push({ path, acl: old.acl, aversion: 0 });
-      writes.push({ path, ops: [createOp({ ...old, acl, data: isTooLarge ? null : old.data })] });
-      if (isTooLarge)
-        writes.push({ path, ops: [{ type: OpCode.setData, path, data: old.data, version: 0 }] });
+      const ops =
+        estimateBytes(old) > caller.requestBytesMax
+          ? [
+              create({ ...old, data: null }, Perms.write),
+              { type: OpCode.setData, path, data: old.data, version: 0 },
+            ]
+          : [create(old)];
+      for (const op of ops) writes.push({ path, expected: [], ops: [op] });
     }
   }
   return { interimAcls, writes, finalAcls };
 }
 
-/** Children first. A subtree that is to be recreated goes only once its ACLs have been tried. */
-function listDeletes(actions: readonly Action[]): WriteStep[] {
-  const tops = new Map<string, string>();
-  const trials = new Map<string, WriteStep>();
-  const deletes: WriteStep[] = [];
+/** By the top of each subtree, parents first. */
+function groupRecreates(actions: readonly Action[]): Map<string, Replacement[]> {
+  const groups = new Map<string, Replacement[]>();
+  const byMember = new Map<string, Replacement[]>();
   for (const action of actions) {
-    if (action.kind === 'create' || action.kind === 'change') continue;
-    const { path, now } = action;
-    const ops = [{ type: OpCode.delete, path, version: now.version }];
-    const top = action.kind === 'recreate' ? (tops.get(parentOf(path)) ?? path) : path;
-    deletes.push({ path, expected: now, requires: top, ops });
-    if (action.kind === 'delete') continue;
-    tops.set(path, top);
-    const { acl } = action.old;
-    trials.set(JSON.stringify([top, acl]), { path: top, ops: placeholderOps(parentOf(top), acl) });
+    if (action.kind !== 'recreate') continue;
+    const group = byMember.get(parentOf(action.path)) ?? [];
+    if (group.length === 0) groups.set(action.path, group);
+    group.push(action);
+    byMember.set(action.path, group);
   }
-  return [...trials.values(), ...deletes.sort((a, b) => b.path.length - a.path.length)];
+  return groups;
 }
 
-/** An upper bound for a request. */
-export function estimateBytes(op: MultiOp | ZnodeRecord): number {
-  const aclBytes = 'acl' in op ? Buffer.byteLength(JSON.stringify(op.acl)) : 0;
-  const dataBytes = 'data' in op ? (op.data?.length ?? 0) : 0;
-  return 64 + Buffer.byteLength(op.path) + aclBytes + dataBytes;
+function deleteOp({ path, version }: ZnodeRecord): MultiOp {
+  return { type: OpCode.delete, path, version };
 }
 
 function createOp({ path, data, acl, ephemeralOwner: owner }: ZnodeRecord): MultiOp {
@@ -141,10 +159,10 @@ function createOp({ path, data, acl, ephemeralOwner: owner }: ZnodeRecord): Mult
 }
 
 /** Uses up a sequence number. The pair is atomic, so no client ever lists the placeholder. */
-function placeholderOps(parent: string, acl: AclList): MultiOp[] {
+function placeholderOps(parent: string): MultiOp[] {
   const path = childPath(parent, PLACEHOLDER_NAME);
   return [
-    createRequest(OpCode.create, path, null, { acl }),
+    createRequest(OpCode.create, path, null, { acl: [EMPTY_ENTRY] }),
     { type: OpCode.delete, path, version: -1 },
   ];
 }

@@ -1,5 +1,5 @@
 /** Finds the state to which `picket revert` goes back, and says which one it really is. */
-import { parentOf } from '../../../core/tree/path.ts';
+import { nameOf, parentOf } from '../../../core/tree/path.ts';
 import { formatZxid, type Zxid } from '../../../core/zxid.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { Moment } from '../../../storage/history/stored-states.ts';
@@ -7,7 +7,7 @@ import { type Change, isEphemeral, isSameZnode } from '../../../storage/history/
 import type { State, Timeline } from '../../../storage/history/timeline.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { describeBeginning, describeCopy, formatMoment } from './history-text.ts';
-import { isRevertible } from './revert-plan.ts';
+import { isRevertible, PLACEHOLDER_NAME } from './revert-plan.ts';
 import { formatLocalTime, type When } from './when.ts';
 
 export interface RevertTarget {
@@ -15,6 +15,8 @@ export interface RevertTarget {
   /** Completes "Revert PATH to". */
   readonly description: string;
   readonly notes: readonly string[];
+  /** The board lacks the state that was asked for. */
+  readonly isSubstitute?: boolean;
 }
 
 const CANDIDATES_SHOWN_MAX = 5;
@@ -55,7 +57,12 @@ export function describeStored(state: State, notes: readonly string[] = []): Rev
 
 async function findBeforeLastChange(timeline: Timeline, root: string): Promise<RevertTarget> {
   const { changes, ephemeralChanges, base } = timeline;
-  const lasting = changes.filter((it) => isRevertible(it.path, root) && !ephemeralChanges.has(it));
+  const lasting = changes.filter(
+    (it) =>
+      isRevertible(it.path, root) &&
+      !ephemeralChanges.has(it) &&
+      nameOf(it.path) !== PLACEHOLDER_NAME,
+  );
   const first = findLastChange(lasting);
   if (first !== undefined && first.zxid > base.zxid) {
     const asked = `just before the change at ${formatMoment(first)}`;
@@ -68,7 +75,8 @@ async function findBeforeLastChange(timeline: Timeline, root: string): Promise<R
     const note =
       'The journal does not reach back before the last change. This is the newest state that ' +
       `differs; what was written between it and ${formatMoment(newer)} is missing.`;
-    if (differs(state, current, root)) return describeStored(state, [note]);
+    if (differs(state, current, root))
+      return { ...describeStored(state, [note]), isSubstitute: true };
     newer = state;
   }
   const remedy = newer.zxid === 0 ? 'Check the path' : describeBeginning(timeline, newer);
@@ -163,9 +171,10 @@ async function loadState(timeline: Timeline, zxid: Zxid, asked: string): Promise
 function describeNearest(timeline: Timeline, state: State, asked: string): RevertTarget {
   const next = timeline.older.findLast((it) => it.zxid > state.zxid) ?? timeline.base;
   const isCopy = state.zxid < timeline.copiedAt && timeline.copiedAt <= next.zxid;
-  return describeStored(state, [
+  const notes = [
     `No state was kept for ${asked}, so this is the nearest earlier one. The next is ` +
       `that of ${formatMoment(next)}.`,
     ...(isCopy ? [describeCopy(timeline)] : []),
-  ]);
+  ];
+  return { ...describeStored(state, notes), isSubstitute: true };
 }

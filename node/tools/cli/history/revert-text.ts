@@ -40,6 +40,7 @@ export function describeLimits(plan: RevertPlan): string[] {
   return [
     ...note(plan.newer, 'Created since, and kept without --delete-new'),
     ...note(plan.blockedByNewer, 'The type cannot be restored without --delete-new'),
+    ...note(plan.blockedBySize, 'The type cannot be restored, because the subtree is too large'),
     ...note(plan.blockedByEphemerals, 'Not restored in full, as an ephemeral znode is in the way'),
     ...note(
       pathsOf(plan.counters),
@@ -54,7 +55,7 @@ export function describeLimits(plan: RevertPlan): string[] {
 }
 
 const SKIP_TEXTS: Readonly<Record<SkipReason, string>> = {
-  changed: 'changed after the preview',
+  changed: 'changed after the preview, or depend on one that did',
   denied: 'an ACL does not allow this login to restore',
   invalidAcl: 'had an ACL that the server no longer accepts',
 };

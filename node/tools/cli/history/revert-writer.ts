@@ -7,7 +7,8 @@ import type { ZooKeeperClient } from '../../../client/session/zookeeper-client.t
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import { parentOf } from '../../../core/tree/path.ts';
-import { type AclStep, estimateBytes, type RevertSteps, type WriteStep } from './revert-steps.ts';
+import { estimateBytes } from './revert-plan.ts';
+import type { AclStep, Expected, RevertSteps, WriteStep } from './revert-steps.ts';
 
 export type SkipReason = 'changed' | 'denied' | 'invalidAcl';
 
@@ -67,7 +68,7 @@ export class RevertWriter {
     } catch (error) {
       if (!(error instanceof ZooKeeperError) || !REFUSALS.has(error.code)) throw error;
       refusal = `${REFUSALS.get(error.code)} at ${error.path}`;
-      for (const { path } of writes.slice(done - interimAcls.length)) this.skip(path, error.code);
+      for (const step of writes.slice(done - interimAcls.length)) this.skip(step, error.code);
     }
     await inBatches(finalAcls, (batch) => this.setAcls(batch, true));
     return refusal;
@@ -91,7 +92,8 @@ export class RevertWriter {
   private async setAcls(batch: readonly AclStep[], isFinal: boolean): Promise<void> {
     const { skipped, withInterimAcl } = this;
     await this.verify(batch.filter(({ path }) => !skipped.has(path)));
-    const set = async ({ path, acl, previousAcl = acl, aversion }: AclStep): Promise<void> => {
+    const set = async (step: AclStep): Promise<void> => {
+      const { path, acl, previousAcl = acl, aversion } = step;
       // A skipped znode must not keep its interim ACL.
       if (skipped.has(path) && !withInterimAcl.has(path)) return;
       if (!isFinal) withInterimAcl.add(path);
@@ -101,29 +103,23 @@ export class RevertWriter {
       } catch (error) {
         if (!isSkippable(error)) throw error;
         if (!isFinal) withInterimAcl.delete(path);
-        this.skip(path, error.code);
+        this.skip(step, error.code);
       }
     };
     await Promise.all(batch.map(set));
   }
 
   private async write(batch: readonly WriteStep[], withFinalAcl: Set<string>): Promise<void> {
-    const { skipped } = this;
-    const remaining = (): WriteStep[] =>
-      batch.filter(({ path, requires = path }) => {
-        const reason = skipped.get(path) ?? skipped.get(requires);
-        if (reason !== undefined) skipped.set(path, reason);
-        return reason === undefined;
-      });
+    const remaining = (): WriteStep[] => batch.filter(({ path }) => !this.skipped.has(path));
     for (;;) {
       await this.verify(remaining());
-      const parts = remaining().flatMap(({ path, ops }) => ops.map((op) => ({ path, op })));
+      const parts = remaining().flatMap((step) => step.ops.map((op) => ({ step, op })));
       const [first] = parts;
       if (first === undefined) return;
       try {
         // The largest values do not fit into a multi.
         if (parts.length === 1 && first.op.type === OpCode.setData)
-          await this.client.setData(first.path, first.op.data, first.op.version);
+          await this.client.setData(first.op.path, first.op.data, first.op.version);
         else await this.client.multi(parts.map(({ op }) => op));
         for (const { op } of parts)
           if ('acl' in op && withFinalAcl.has(op.path)) this.withInterimAcl.add(op.path);
@@ -131,34 +127,34 @@ export class RevertWriter {
       } catch (error) {
         if (!isSkippable(error)) throw error;
         const failed = parts[error instanceof MultiError ? error.index : 0] ?? first;
-        this.skip(failed.path, error.code);
+        this.skip(failed.step, error.code);
       }
     }
   }
 
   /** Skips the znodes that are no longer those of the preview. */
   private async verify(steps: readonly (AclStep | WriteStep)[]): Promise<void> {
-    if (steps.some(({ expected }) => expected !== undefined)) await this.client.sync('/');
-    const check = async ({ path, expected }: AclStep | WriteStep): Promise<void> => {
-      if (expected === undefined) return;
+    if (steps.some(({ expected }) => expected.length > 0)) await this.client.sync('/');
+    const check = async (step: AclStep | WriteStep, expected: Expected): Promise<void> => {
       try {
         // Unlike `exists`, this also works with only the admin permission of an interim ACL.
-        const { stat } = await this.client.getAcl(path);
+        const { stat } = await this.client.getAcl(expected.path);
         const fields = ['czxid', 'version', 'aversion'] as const;
-        if (fields.some((it) => stat[it] !== expected[it])) this.skip(path, ErrorCode.badVersion);
+        if (fields.some((it) => stat[it] !== expected[it])) this.skip(step, ErrorCode.badVersion);
       } catch (error) {
         if (!isSkippable(error)) throw error;
-        this.skip(path, error.code);
+        this.skip(step, error.code);
       }
     };
-    await Promise.all(steps.map(check));
+    await Promise.all(steps.flatMap((step) => step.expected.map((it) => check(step, it))));
   }
 
-  private skip(path: string, code: number): void {
+  private skip({ path, expected }: AclStep | WriteStep, code: number): void {
+    if (this.skipped.has(path)) return;
     // A child that lacks its parent shares the parent's reason.
     const inherited = code === ErrorCode.noNode ? this.skipped.get(parentOf(path)) : undefined;
-    const reason = this.skipped.get(path) ?? inherited ?? SKIP_REASONS.get(code);
-    this.skipped.set(path, reason ?? 'changed');
+    const reason = inherited ?? SKIP_REASONS.get(code) ?? 'changed';
+    for (const it of [{ path }, ...expected]) this.skipped.set(it.path, reason);
   }
 }
 

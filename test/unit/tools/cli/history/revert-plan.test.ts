@@ -1,10 +1,13 @@
-/** The sequence counters in the plan of a revert. revert-random.slow.ts covers the rest. */
+/** The limits in the plan of a revert. revert-random.slow.ts covers the rest. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatSequence } from '../../../../../node/core/request/prepare-create.ts';
+import { CONTAINER_OWNER } from '../../../../../node/core/tree/owner.ts';
 import { initialRecord } from '../../../../../node/core/tree/special-znodes.ts';
 import { planRevert } from '../../../../../node/tools/cli/history/revert-plan.ts';
 import { describeLimits } from '../../../../../node/tools/cli/history/revert-text.ts';
+
+const OPTIONS = { deletesNew: false, requestBytesMax: 0xfffff };
 
 /** A queue that has used `cversion` numbers, and still has the last `count` of them. */
 function queue(cversion: number, count: number) {
@@ -17,13 +20,24 @@ function queue(cversion: number, count: number) {
 }
 
 test('advances only a counter that has started again', () => {
-  assert.deepEqual(planRevert('/q', queue(100, 3), queue(100, 0), false).counters, []);
-  const { counters } = planRevert('/q', queue(100, 3), queue(10, 0), false);
+  assert.deepEqual(planRevert('/q', queue(100, 3), queue(100, 0), OPTIONS).counters, []);
+  const { counters } = planRevert('/q', queue(100, 3), queue(10, 0), OPTIONS);
   assert.deepEqual(counters, [{ path: '/q', shortfall: 87 }]);
 });
 
 test('warns instead of skipping a million numbers', () => {
-  const plan = planRevert('/q', queue(1_000_000, 3), queue(0, 0), false);
+  const plan = planRevert('/q', queue(1_000_000, 3), queue(0, 0), OPTIONS);
   assert.deepEqual(plan.counters, []);
   assert.match(describeLimits(plan).join(), /^WARNING: .*sort before the restored ones.*: \/q$/);
+});
+
+test('leaves the type of a subtree that one transaction cannot recreate', () => {
+  const plan = (count: number) => {
+    const present = queue(count, count);
+    present.set('/q', { ...initialRecord('/q'), ephemeralOwner: CONTAINER_OWNER });
+    return planRevert('/q', queue(count, count), present, OPTIONS);
+  };
+  assert.equal(plan(990).actions.length, 991);
+  assert.deepEqual(plan(1010).actions, []);
+  assert.match(describeLimits(plan(1010)).join(), /type cannot be restored.*too large: \/q$/);
 });
