@@ -118,9 +118,11 @@ function journalFiles(
     const proven = isLast
       ? records.filter(({ offset }) => offset < Math.max(provenEnd, markedEnd))
       : records;
+    // Right after its first batch, nothing outside a segment may show yet that it was ever used.
+    const isNew = isLast && index > 0 && proven.length === 0 && markedEnd === 0;
     const eligible =
       what === 'journal'
-        ? [headerRecord, ...proven]
+        ? [...(isNew ? [] : [headerRecord]), ...proven]
         : proven.filter(({ type }) => type === RecordType.txn);
     const ranges = eligible.map(({ offset, end }) => ({ from: offset, to: end }));
     return ranges.length === 0 ? [] : [{ file, parts: ranges }];
