@@ -4,9 +4,11 @@ import path from 'node:path';
 import { REPAIRS_MAX, TOO_MANY_REPAIRS } from '../../../node/storage/log/damaged-files.ts';
 import { BOOTSTRAP_MARKER } from '../../../node/storage/log/layout.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import { asInstalled } from '../../helpers/commands/run-picket.ts';
 import type { Board } from './board.ts';
 import { awaitStatus } from './checks.ts';
 import { damagePart, isIntact, type Part, partsOf } from './damage.ts';
+import { storeAddress } from './remedies.ts';
 import { VOTER_DELAY_MS } from './roles.ts';
 import { choice, linesOf, type Operation, type Site, stopAll, votersOf } from './site.ts';
 
@@ -107,10 +109,15 @@ async function damageAndStart(site: Site, board: Board, part: Part, stopped: Boa
   await awaitRepair(site, board);
 }
 
-/** Types no command. */
+/** Types no command, unless the board has moved: without data, it needs its address stored. */
 async function awaitRepair(site: Site, board: Board): Promise<void> {
   const what = () => `server ${board.sid} to repair its data`;
-  await site.until('repair', what, () => hasEndedRepair(site, board));
+  await site.until('repair', what, async () => {
+    const waitsFor = asInstalled((await board.view())?.waitsFor ?? '');
+    const other = site.healthy.find((it) => it !== board);
+    if (other !== undefined) await storeAddress(site, other, waitsFor);
+    return await hasEndedRepair(site, board);
+  });
 }
 
 async function hasEndedRepair(site: Site, board: Board): Promise<boolean> {
