@@ -34,7 +34,10 @@ export async function findTarget(
     const asked = formatLocalTime(when.timeMs);
     const zxid = findZxidAt(timeline, when.timeMs);
     const state = await loadState(timeline, zxid, asked);
-    if (zxid < timeline.base.zxid) return describeNearest(timeline, state, asked);
+    if (zxid < timeline.base.zxid) {
+      const isListedTime = formatLocalTime(state.timeMs) === asked;
+      return isListedTime ? describeStored(state) : describeNearest(timeline, state, asked);
+    }
     const notes = zxid === 0 ? [`That is before anything was written to ${root}.`] : [];
     return { state, description: `its state at ${asked} (zxid ${formatZxid(zxid)})`, notes };
   }

@@ -139,6 +139,7 @@ describe('with a time', () => {
     assert.equal(state.zxid, kept);
     assert.match(description, /zxid 0x100000002 \(2025-01-01 00:01:00\), from a snapshot/);
     assert.match(notes.join(), /No state was kept for 2025-01-01 00:02:30.*Another board may have/);
+    assert.deepEqual((await find(board, minute(1))).notes, []);
     await assert.rejects(find(board, minute(0.5)), /no state as old as.*before zxid 0x100000002/);
   });
 
