@@ -293,7 +293,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     let resentCount = 0;
     for (const client of establishedClients) {
       const { session } = client;
-      if (session.isDisconnected) continue;
+      if (session.isDisconnected) {
+        // Its writes are not resent, so they must be orphans by the time those are dropped.
+        this.onClose(session.connection);
+        continue;
+      }
       if (client.connect !== null) this.handshake.resendRequest(client);
       if (session.id.isNone) continue;
       this.touch(session);

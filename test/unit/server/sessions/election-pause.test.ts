@@ -231,6 +231,22 @@ test('a write that is applied while its connection closes does not hide a later 
   assert.deepEqual(reconnected.replies(), ['1@4']);
 });
 
+test('a write that is lost while its connection closes does not hide a later one', () => {
+  const harness = new ClientServiceHarness();
+  const first = harness.resume(harness.client());
+  first.send(1, SET);
+  harness.loseLeader();
+  const finishClose = first.socket.destroy.bind(first.socket);
+  Object.assign(first.socket, { destroy: () => undefined });
+  first.connection.close('the client has gone');
+  harness.connectLeader();
+  finishClose();
+  const reconnected = harness.resume(first);
+  reconnected.send(1, SET);
+  harness.commitSetData(first, resumedCxid(1, 1), 1);
+  assert.deepEqual(reconnected.replies(), ['1@3']);
+});
+
 test('handshakes wait, and their session requests are resent', () => {
   const harness = new ClientServiceHarness();
   const [lost, committed, late] = [harness.connect(), harness.connect(), harness.connect()];
