@@ -274,9 +274,9 @@ export const SUITES = {
     steps: [`${INSTALL} wine`, 'integration/packaging/windows/main'],
   },
   'bench-regression': {
-    about: 'fails if a board needs more CPU time or memory than with the last release; root',
+    about: 'fails if a board costs more CPU time, memory or wear than in the last release; root',
     steps: ['bench/whole-board --check'],
-    minutes: 12,
+    minutes: 14,
   },
 } satisfies Suites;
 

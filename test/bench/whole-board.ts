@@ -22,7 +22,13 @@ import { log, parsePositive, parseRounds, print, runMain } from './command-line.
 import { compareCosts, TOLERANCE } from './comparison.ts';
 import { DATA, PATHS } from './mqtt-writer.ts';
 import { PicketBuild } from './picket-build.ts';
-import { anonymousMb, childCpuMs, proportionalMb, startCpuMeter } from './process-usage.ts';
+import {
+  anonymousMb,
+  childCpuMs,
+  proportionalMb,
+  startCpuMeter,
+  writtenBytes,
+} from './process-usage.ts';
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 import { type RunningServers, SERVERS, type ServerKind, withServers } from './server-kind.ts';
@@ -32,8 +38,8 @@ import { picketKind, zookeeper } from './zookeeper-kinds.ts';
 
 const HELP = `usage: npm run suite -- bench-whole-board [options]
   --against COMMIT  or a released version (default: the last release)
-  --check           exit with code 1 if a cost has risen; adds reads and single writes, and
-                    omits ZooKeeper
+  --check           exit with code 1 if a cost has risen; adds reads, single writes and wear,
+                    and omits ZooKeeper
   --rounds N        at least 2 with --check (default 5)
   --idle N          seconds of measurement while idle (default 30)
   --settle N        seconds from the start to that measurement (default 75)
@@ -63,6 +69,9 @@ const WORKLOADS = {
   'CPU time per single write (µs)': { workload: 'write', connections: 1, outstanding: 1 },
 } as const;
 const WORKLOAD_MS = 2000;
+const WEAR_COST = 'bytes written per single write';
+/** Enough for two snapshots. */
+const WEAR_WRITES = 8200;
 
 interface IdleTimes {
   readonly settleSeconds: number;
@@ -185,6 +194,7 @@ async function measureRound(
     for (const boards of all) await measureWrites(boards);
     for (const boards of all) if (boards.build) measureCommands(boards, boards.build);
     if (hasWorkloads) for (const boards of all) await measureWorkloads(boards);
+    if (hasWorkloads) for (const boards of all) await measureWear(boards);
   });
   for (const group of entries.flatMap(({ groups }) => groups)) group.remove();
 }
@@ -236,6 +246,18 @@ async function measureWorkloads({ servers, pids, record }: Boards): Promise<void
   }
 }
 
+async function measureWear({ connectString, pids, record }: Boards): Promise<void> {
+  const client = new ZooKeeperClient({ connectString });
+  try {
+    await client.connect();
+    const beforeBytes = writtenBytes(pids());
+    for (let i = 0; i < WEAR_WRITES; i += 1) await client.setData('/bench', DATA);
+    record(WEAR_COST, (writtenBytes(pids()) - beforeBytes) / SERVERS / WEAR_WRITES);
+  } finally {
+    await client.close();
+  }
+}
+
 function measureCommands({ connectString, record }: Boards, build: PicketBuild): void {
   // A board has no extra certificates, and reading them would slow down every start.
   const picket = ['-u', 'NODE_EXTRA_CA_CERTS', ...build.command(1)];
@@ -266,7 +288,7 @@ function checkCosts(older: Contender, current: Contender): void {
 
 function printTable(others: readonly Contender[], older: Contender, current: Contender): void {
   const columns = [...others, older, current];
-  const titles = [...Object.values(COSTS), ...Object.keys(WORKLOADS)];
+  const titles = [...Object.values(COSTS), ...Object.keys(WORKLOADS), WEAR_COST];
   const measured = titles.filter((cost) => current.costs.has(cost));
   const rows = measured.map((cost) => {
     const medians = columns.map(({ costs }) => formatMedian(costs.get(cost) ?? []));
