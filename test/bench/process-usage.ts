@@ -92,9 +92,3 @@ function readThreadCpuNs(pids: readonly number[]): Map<string, number> {
   }
   return times;
 }
-
-/** What the processes have sent to storage, without the file system's own journal. */
-export function writtenBytes(pids: readonly number[]): number {
-  const read = (pid: number): string => fs.readFileSync(`/proc/${pid}/io`, 'utf8');
-  return pids.reduce((sum, pid) => sum + Number(/^write_bytes: (\d+)/m.exec(read(pid))?.[1]), 0);
-}

@@ -22,13 +22,7 @@ import { log, parsePositive, parseRounds, print, runMain } from './command-line.
 import { compareCosts, TOLERANCE } from './comparison.ts';
 import { DATA, PATHS } from './mqtt-writer.ts';
 import { PicketBuild } from './picket-build.ts';
-import {
-  anonymousMb,
-  childCpuMs,
-  proportionalMb,
-  startCpuMeter,
-  writtenBytes,
-} from './process-usage.ts';
+import { anonymousMb, childCpuMs, proportionalMb, startCpuMeter } from './process-usage.ts';
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 import { type RunningServers, SERVERS, type ServerKind, withServers } from './server-kind.ts';
@@ -246,13 +240,21 @@ async function measureWorkloads({ servers, pids, record }: Boards): Promise<void
   }
 }
 
-async function measureWear({ connectString, pids, record }: Boards): Promise<void> {
+/** Asks the device, because a process's own count has whole folios of the page cache. */
+async function measureWear({ connectString, record }: Boards): Promise<void> {
+  const device = runCommand('stat', '--format=%Hd:%Ld', tempDir()).trim();
+  const statFile = `/sys/dev/block/${device}/stat`;
+  if (!fs.existsSync(statFile)) return log('the bytes written are unknown on this file system');
+  const writtenBytes = (): number => {
+    runCommand('sync');
+    return 512 * Number(fs.readFileSync(statFile, 'utf8').trim().split(/\s+/)[6]);
+  };
   const client = new ZooKeeperClient({ connectString });
   try {
     await client.connect();
-    const beforeBytes = writtenBytes(pids());
+    const beforeBytes = writtenBytes();
     for (let i = 0; i < WEAR_WRITES; i += 1) await client.setData('/bench', DATA);
-    record(WEAR_COST, (writtenBytes(pids()) - beforeBytes) / SERVERS / WEAR_WRITES);
+    record(WEAR_COST, (writtenBytes() - beforeBytes) / SERVERS / WEAR_WRITES);
   } finally {
     await client.close();
   }
