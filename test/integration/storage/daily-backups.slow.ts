@@ -141,7 +141,7 @@ describe('daily backups', { skip: mountedBoardsSkipReason() }, () => {
     assert.equal(kept.length, 2);
     sh(`fallocate -l 70M ${DIRECTORY}/${oldest}`);
     const history = 'card/data/snapshots/history';
-    sh(`mkdir ${history}; echo >${history}/0000000000000001-0-unknown.snap`);
+    sh(`mkdir ${history}; echo >${history}/0000000000000001-0-0123456789abcdef.snap`);
     assert.match(runTimer(), new RegExp(`deleted old snapshots.*deleted ${oldest} early`, 's'));
     assert.deepEqual(backups().slice(0, -1), [foreign, ...kept]);
 
