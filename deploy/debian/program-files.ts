@@ -18,6 +18,7 @@ const COPIED_FILES: ReadonlyArray<readonly [string, string, number?]> = [
   [`${INSTALL_DIR}/bin/zkCli.sh`, 'bin/zkCli.sh', EXECUTABLE],
   [`${INSTALL_DIR}/bin/zkEnv.sh`, 'bin/zkEnv.sh'],
   [`${INSTALL_DIR}/bin/restart-backoff.sh`, 'bin/restart-backoff.sh', EXECUTABLE],
+  [`${INSTALL_DIR}/bin/sensor-loop.sh`, 'bin/sensor-loop.sh', EXECUTABLE],
   // Keep this file unchanged between versions, or dpkg prompts every user who has edited it.
   ['etc/picket/zoo.cfg', 'debian/files/zoo.cfg'],
   ['usr/lib/systemd/system/picket.service', 'systemd/picket.service'],

@@ -49,6 +49,8 @@ export interface BoardSensorsOptions {
   readonly run?: RunProgram;
   /** For a server: the readings from its host agent. */
   readonly host?: HostReadings;
+  /** Brings `host` up to date before each poll. */
+  readonly refreshHost?: (model: BoardModel) => Promise<void>;
 }
 
 /** The kernel reports undervoltage for only two seconds, so a longer interval would miss events. */
@@ -70,6 +72,7 @@ export class BoardSensors {
   private readonly timers: Timers;
   private readonly sensors: readonly Sensor[];
   private readonly host: HostReadings | undefined;
+  private readonly refreshHost: BoardSensorsOptions['refreshHost'];
   /** The readings of this board's own sensors. */
   private readonly readings = new Map<SignalName, Reading>();
   /** The host agent's readings that the policy has already evaluated. */
@@ -122,17 +125,17 @@ export class BoardSensors {
     const sensors: Sensor[] = [];
     for (const signal of SIGNALS)
       sensors.push(new Sensor(signal, await lookups[signal](), lookups[signal], timers));
-    return new BoardSensors(timers, { model, diskName: disk?.name ?? null, policy }, sensors, host);
+    return new BoardSensors(options, { model, diskName: disk?.name ?? null, policy }, sensors);
   }
 
   private constructor(
-    timers: Timers,
+    { timers, host, refreshHost }: BoardSensorsOptions,
     board: Pick<BoardSensors, 'model' | 'diskName' | 'policy'>,
     sensors: readonly Sensor[],
-    host: HostReadings | undefined,
   ) {
     this.timers = timers;
     this.host = host;
+    this.refreshHost = refreshHost;
     this.model = board.model;
     this.diskName = board.diskName;
     this.policy = board.policy;
@@ -161,6 +164,7 @@ export class BoardSensors {
       newReadings.set(sensor.signal, reading);
       this.readings.set(sensor.signal, reading);
     }
+    await this.refreshHost?.(this.model);
     const readings = this.mergeHostReadings(newReadings);
     const nowMs = this.timers.nowMs();
     this.polledAtMs = nowMs;

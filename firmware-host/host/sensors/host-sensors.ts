@@ -8,9 +8,7 @@ import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
 import { readBoardModel } from '../../signals/board-model.ts';
 import { mayHalt } from '../../signals/fault-rules.ts';
-import { type AgentReading, toAgentReading } from '../../signals/sources/host-readings.ts';
-import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
-import { findThrottling } from '../../signals/sources/throttling.ts';
+import { readFirmware } from '../../signals/sources/firmware.ts';
 import { type RunProgram, VCGENCMD_INTERVAL_MS } from '../../signals/sources/vcgencmd.ts';
 import type { HostComponent, HostContext } from '../component.ts';
 import { runProgram } from './run-program.ts';
@@ -59,9 +57,9 @@ export class HostSensors implements HostComponent {
       this.repeat(SUPPLY_INTERVAL_MS, () => supply.poll());
     }
     const { server } = this.context;
-    const readFirmware = await findFirmwareSensor(this.options.root, this.options.run);
+    const model = await readBoardModel(this.options.root);
     this.repeat(VCGENCMD_INTERVAL_MS, async () => {
-      server.send({ type: 'readings', readings: await readFirmware() });
+      server.send({ type: 'readings', readings: await readFirmware(model, this.options.run) });
       // Resend the hardware description (`facts`): the server may have restarted.
       server.send({ type: 'facts', facts: { ...this.hardwareInfo } });
     });
@@ -96,18 +94,4 @@ export class HostSensors implements HostComponent {
     };
     if (!this.isStopped) void pollAndReschedule();
   }
-}
-
-/** Resolves to a function that reads the input voltage and throttling state from the firmware. */
-export async function findFirmwareSensor(
-  root: string,
-  run: RunProgram,
-): Promise<() => Promise<AgentReading[]>> {
-  const model = await readBoardModel(root);
-  const voltage = findInputVoltage(model, run);
-  const throttling = findThrottling(model, run);
-  return async () => [
-    toAgentReading('inputVoltage', 'read' in voltage ? await voltage.read() : voltage),
-    toAgentReading('throttling', 'read' in throttling ? await throttling.read() : throttling),
-  ];
 }

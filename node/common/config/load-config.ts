@@ -204,7 +204,11 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     supervisorPort: keys['picket.supervisor.port'],
     power: readPower(settings, { membership, mqtt }),
     faults: readFaults(settings, keys),
-    host: { port: keys['picket.host.port'], poweroff: keys['picket.host.poweroff'] },
+    host: {
+      agent: keys['picket.host.agent'],
+      port: keys['picket.host.port'],
+      poweroff: keys['picket.host.poweroff'],
+    },
   };
   checkMemoryLimits(settings, keys, memoryBytes);
   checkUnits(settings);

@@ -130,6 +130,8 @@ export interface SupplyConfig {
 
 /** Settings of the host agent, a separate process on the same board. */
 export interface HostConfig {
+  /** With `auto`, the full agent runs only for a UPS, a relay or a supervisor. */
+  readonly agent: 'always' | 'auto';
   /** The port on which host agents with the same cluster key communicate. */
   readonly port: number;
   /** The command that shuts down the board; empty for none. */

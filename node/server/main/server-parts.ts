@@ -44,6 +44,7 @@ import { LastBackup } from './last-backup.ts';
 import { LocalBackups } from './local-backups.ts';
 import { openPeerSecurity } from './peer-security.ts';
 import { examineServer, type SelfCheckOptions } from './self-check.ts';
+import { type SensorLoopListener, SensorLoopReader } from './sensor-loop-files.ts';
 import { formatServerStatus } from './server-status.ts';
 import { dryRunInWorker, startSettingsOf } from './start-check.ts';
 import { StartFiles } from './start-files.ts';
@@ -84,6 +85,13 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
       : (await import('./bridge-wiring.ts')).wireBridge(config, mqtt, log, flash, () => runtime);
   const hostReadings = new HostReadings(systemClock, config.supplies);
   let facts: BoardFacts = {};
+  const hostListener: SensorLoopListener = {
+    onReadings: (readings) => hostReadings.update(readings),
+    onFacts: (reportedFacts) => {
+      facts = parseBoardFacts(reportedFacts);
+    },
+  };
+  const sensorLoop = new SensorLoopReader(config.dataDir, hostListener);
   const board = await BoardSensors.open({
     rules: config.faults,
     timers: boardClock,
@@ -92,6 +100,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
     longestPauseMs: () => runtime.metrics.longest.pause.take(),
     longestFlushMs: () => runtime.longestFlushMs(),
     host: hostReadings,
+    refreshHost: (model) => sensorLoop.poll(model),
   });
   const lastBackup = new LastBackup(config.dataDir, log);
   const origin = readOrigin(disk, config.dataDir);
@@ -165,10 +174,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
       leaderSid: runtime.boards.view().leaderSid,
       members: runtime.memberList?.text,
     }),
-    onReadings: (readings) => hostReadings.update(readings),
-    onFacts: (reportedFacts) => {
-      facts = parseBoardFacts(reportedFacts);
-    },
+    ...hostListener,
     onOtherMessage: (fields, link) => {
       for (const part of [backups, users, startFiles]) void part.handle(fields, link);
     },

@@ -132,6 +132,14 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       setExitCode(await runHost(file, options));
     });
 
+  addConfigArgument(program.command('sensor-plan', { hidden: true }))
+    .description('print the input of the sensor loop, unless the full host agent is needed')
+    .addHelpText('after', `\nExample:\n  picket sensor-plan ${CONFIG_DEFAULT}`)
+    .action(async (file: string) => {
+      const { runSensorPlan } = await import('./daemon/sensor-plan-command.ts');
+      setExitCode(await runSensorPlan(file));
+    });
+
   addConfigArgument(program.command('check'))
     .description('validate a configuration file')
     .option('--json', 'print the errors, warnings and notes as JSON', false)

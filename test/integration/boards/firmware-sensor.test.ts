@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, beforeEach, test } from 'node:test';
-import { findFirmwareSensor } from '../../../firmware-host/host/sensors/host-sensors.ts';
 import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
+import { readBoardModel } from '../../../firmware-host/signals/board-model.ts';
+import { readFirmware } from '../../../firmware-host/signals/sources/firmware.ts';
 import { BoardPrograms, setPath } from '../../helpers/boards/board-programs.ts';
 import { BoardTree } from '../../helpers/boards/board-tree.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
@@ -25,8 +26,8 @@ afterEach(() => {
 });
 
 async function readingTexts(): Promise<string[]> {
-  const poll = await findFirmwareSensor(tree.root, runProgram);
-  return (await poll()).map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
+  const readings = await readFirmware(await readBoardModel(tree.root), runProgram);
+  return readings.map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
 }
 
 test('reads the input voltage and the throttling state', async () => {

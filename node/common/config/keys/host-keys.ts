@@ -1,6 +1,21 @@
-/** Checks the host agent's port against the other keys. */
+/** The rules for the host agent's keys: when it is needed, and which port it may use. */
 import type { PeerConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
+
+/** The keys on which `needsFullAgent` depends. */
+export function isAgentKey(key: string): boolean {
+  return /^picket\.(host\.agent|ups|mainsLost|supervisor\.port|power\..*)$/.test(key);
+}
+
+/** Whether zoo.cfg names a UPS, a supervisor or a relay, which only the full host agent can use. */
+export function hasAgentDevices({ supplies, supervisorPort, power }: PeerConfig): boolean {
+  return (supplies.ups ?? supplies.mainsLost ?? supervisorPort) !== undefined || power.size > 0;
+}
+
+/** If not, the sensor loop can replace it. */
+export function needsFullAgent(config: PeerConfig): boolean {
+  return config.host.agent === 'always' || hasAgentDevices(config);
+}
 
 /** Without a cluster key the port is never opened, so it cannot conflict. */
 export function checkHostPort(

@@ -116,6 +116,7 @@ export const PICKET_KEYS = {
   'picket.supervisor.port': parsed(undefined, format.parseSerialPort, {
     traits: ['path', 'local', 'defaultOnly', 'perServer', 'risky'],
   }),
+  'picket.host.agent': choice('always', ['always', 'auto'], { traits: ['defaultOnly'] }),
   'picket.host.port': port(4888, { traits: ['compared'] }),
   // No default with picket.trial, which `picket up` sets: never power off a user's workstation.
   'picket.host.poweroff': parsed(

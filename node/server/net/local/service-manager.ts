@@ -1,36 +1,23 @@
 /**
- * Sends systemd notifications: readiness, status, stopping and watchdog heartbeats. Node.js cannot
- * send datagrams to a Unix socket, so a small shell runs `systemd-notify` for each line. The shell
- * is spawned at startup, while this process is small and cheap to fork, and exits when it does.
+ * Sends systemd notifications: readiness, status, stopping and watchdog heartbeats. They go through
+ * the socket that the Debian package's launcher has connected, or else through a `NotifyShell`.
  */
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import fs from 'node:fs';
 import process from 'node:process';
-import type { Writable } from 'node:stream';
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
+import { NotifyShell } from './notify-shell.ts';
 
-/** The shell ignores the signals that systemd sends the service, so it can send the last lines. */
-const SHELL = `trap '' TERM INT HUP QUIT PWR USR1 USR2;
-command -v systemd-notify >/dev/null || exit 127;
-while read -r line; do systemd-notify "$line"; done;
-exit 0`;
-/** `systemctl status` shows the command line of every process, so the script is in a variable. */
-const SHELL_ARGUMENTS = ['-c', 'eval $NOTIFY', 'picket-notify'];
-/** How long an exit waits for the last messages to be sent. */
-const CLOSE_TIMEOUT_MS = 2000;
-/** Messages are dropped while this many bytes are queued for a hung `systemd-notify`. */
-const BACKLOG_BYTES_MAX = 64 * 1024;
 /** Heartbeats per watchdog interval. */
 const HEARTBEATS_PER_INTERVAL = 3;
 /** In characters. Keeps the UTF-8 message under 4096 bytes, because systemd drops a longer one. */
 const STATUS_LENGTH_MAX = 900;
 
-type Shell = ChildProcessByStdio<Writable, null, null>;
-
 export class ServiceManager {
-  private readonly shell: Shell;
-  private readonly shellExited: Promise<unknown>;
+  private readonly startShell: () => NotifyShell;
   private readonly watchdogMs: number;
+  /** The descriptor of the socket, or the shell. */
+  private channel: number | NotifyShell;
   private cancelHeartbeat: Cancel = () => undefined;
   private lastStatus = '';
   private hasExited = false;
@@ -38,30 +25,24 @@ export class ServiceManager {
 
   /** Null unless systemd expects notifications. */
   static open(log: Log, env: NodeJS.ProcessEnv = process.env): ServiceManager | null {
-    const { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID } = env;
+    const { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID, PICKET_NOTIFY_FD } = env;
     if (NOTIFY_SOCKET === undefined || NOTIFY_SOCKET === '') return null;
     const isOwnWatchdog = WATCHDOG_PID === undefined || Number(WATCHDOG_PID) === process.pid;
     const watchdogMs = isOwnWatchdog ? Number(WATCHDOG_USEC ?? 0) / 1000 : 0;
-    const shell = spawn('sh', SHELL_ARGUMENTS, {
-      env: { ...env, NOTIFY: SHELL },
-      stdio: ['pipe', 'ignore', 'ignore'],
-    });
-    const logFailure = (): void => {
-      log.error('cannot notify systemd: install systemd-notify, or use Type=exec');
-    };
-    shell.once('error', logFailure);
-    shell.once('exit', (code) => {
-      if (code !== 0) logFailure();
-    });
-    // The `error` and `exit` handlers above report the failure.
-    shell.stdin.on('error', () => undefined);
-    shell.unref();
-    return new ServiceManager(shell, watchdogMs);
+    // A child inherits the variable, but not the descriptor: Node.js marks it close-on-exec.
+    const [pid, fd] = (PICKET_NOTIFY_FD ?? '').split(':').map(Number);
+    const socket = pid === process.pid ? fd : undefined;
+    return new ServiceManager(socket, () => new NotifyShell(log, env), watchdogMs);
   }
 
-  private constructor(shell: Shell, watchdogMs: number) {
-    this.shell = shell;
-    this.shellExited = new Promise((resolve) => shell.once('close', resolve));
+  private constructor(
+    socket: number | undefined,
+    startShell: () => NotifyShell,
+    watchdogMs: number,
+  ) {
+    this.startShell = startShell;
+    // Start the shell now, while this process is small and cheap to fork.
+    this.channel = socket ?? startShell();
     this.watchdogMs = watchdogMs;
   }
 
@@ -86,12 +67,7 @@ export class ServiceManager {
   /** Resolves when all messages have been sent to systemd, or after two seconds. */
   async close(): Promise<void> {
     this.cancelHeartbeat();
-    this.shell.stdin.end();
-    this.closed ??= new Promise((resolve) => {
-      // The timer also keeps the process alive. After it fires, the shell finishes by itself.
-      const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
-      void this.shellExited.then(() => resolve(clearTimeout(timer)));
-    });
+    this.closed ??= typeof this.channel === 'number' ? Promise.resolve() : this.channel.close();
     await this.closed;
   }
 
@@ -112,7 +88,16 @@ export class ServiceManager {
   }
 
   private notify(line: string): void {
-    const { stdin } = this.shell;
-    if (stdin.writable && stdin.writableLength < BACKLOG_BYTES_MAX) stdin.write(`${line}\n`);
+    if (this.closed !== null) return;
+    if (typeof this.channel === 'number') {
+      try {
+        fs.writeSync(this.channel, line);
+        return;
+      } catch {
+        // The queue is full, or systemd has a new socket. The shell waits, and connects anew.
+        this.channel = this.startShell();
+      }
+    }
+    this.channel.send(line);
   }
 }

@@ -11,7 +11,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { SIGNALS, type SignalName } from '../../../../firmware-host/signals/signal.ts';
 import { parseFields } from '../../../common/formats/json.ts';
-import { readOrEmpty } from '../../../common/formats/optional-files.ts';
+import { attempt, readOrEmpty } from '../../../common/formats/optional-files.ts';
 
 /** `power` is a SIGPWR, and `card` is a failed write or flush. */
 export type FaultCause = SignalName | 'power' | 'card';
@@ -78,6 +78,18 @@ export class RamFile {
   /** The possible locations of the file. */
   get paths(): string[] {
     return runtimeDirectories().map((directory) => path.join(directory, this.name));
+  }
+
+  /** Where another program of this user can write the file. Creates nothing. */
+  get writablePath(): string | undefined {
+    return this.paths.find((file) => {
+      const own = path.dirname(file);
+      const directory = fs.existsSync(own) ? own : path.dirname(own);
+      return attempt(() => {
+        fs.accessSync(directory, fs.constants.W_OK);
+        return isInMemory(directory);
+      });
+    });
   }
 
   read(): string | null {

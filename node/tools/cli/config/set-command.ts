@@ -13,6 +13,7 @@ import { isServingRole } from '../../../core/boards/board-report.ts';
 import { printable } from '../../../core/printable.ts';
 import { queryChangedFiles } from '../../management/board/changed-files.ts';
 import { setLines, writeEdit } from '../../management/board/config-editor.ts';
+import { adjustHostAgent } from '../../management/board/host-agent.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
 import { comparerOf } from '../../management/board/running-settings.ts';
 import { isRunning } from '../../management/board/services.ts';
@@ -63,6 +64,7 @@ export function runChange(
       for (const key of Object.keys(given))
         if (hasTrait(key, 'secretFile')) removeUnusedSecrets(board, key);
     }
+    await adjustHostAgent(board, given);
     if (Object.keys(given).some((key) => key.startsWith('picket.mqtt.'))) await checkBridge(board);
     await reportOthers(board, given);
   });

@@ -12,9 +12,10 @@ import { MAIN_FILE } from '../../management/package-files.ts';
 /** Listing the disks hangs while a network file system is unreachable. */
 const TIMEOUT_MS = 120_000;
 
+export const HARDWARE_PROGRAM = path.join(path.dirname(MAIN_FILE), 'hardware-command.js');
+
 export async function readHardwareInfo(): Promise<BoardFacts> {
-  const program = path.join(path.dirname(MAIN_FILE), 'hardware-command.js');
   const limits = { timeout: TIMEOUT_MS, killSignal: 'SIGKILL' } as const;
-  const { stdout } = await promisify(execFile)(process.execPath, [program], limits);
+  const { stdout } = await promisify(execFile)(process.execPath, [HARDWARE_PROGRAM], limits);
   return parseBoardFacts(JSON.parse(stdout));
 }

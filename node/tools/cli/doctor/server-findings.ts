@@ -1,7 +1,7 @@
 /** Explains the state of the local server's process and ports, and of its broker. */
 
-import { hostLockName } from '../../../../firmware-host/host/host-lock.ts';
 import { formatHostPort } from '../../../client/session/connect-string.ts';
+import { hasAgentDevices } from '../../../common/config/keys/host-keys.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import { boardCommand, settingRemedy, upgradeRemedy } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
@@ -12,6 +12,7 @@ import { probePort } from '../../../server/ensemble/probe-port.ts';
 import { softwareOf } from '../../../server/ensemble/query-server.ts';
 import { exitCodeTable } from '../../../server/runtime/exit-codes.ts';
 import { predictStart } from '../../../storage/offline/start-prediction.ts';
+import { isAgentUnitActive, isFullAgentRunning } from '../../management/board/host-agent.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
 import { wasNeverSetUp } from '../../management/board/new-card.ts';
 import { describeProcess, findServerOn } from '../../management/board/processes.ts';
@@ -64,12 +65,13 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
     const text = `the server runs ${running}, but this command is from ${installed}`;
     yield finding('warning', 'versions-differ', text, upgradeRemedy(config));
   }
-  const { ups, mainsLost } = config.supplies;
-  const needsAgent = (ups ?? mainsLost ?? config.supervisorPort) !== undefined;
-  const sockets = needsAgent || config.power.size > 0 ? readOrEmpty('/proc/net/unix') : '';
-  if (sockets !== '' && !new RegExp(`@${hostLockName(config.dataDir)}\\b`).test(sockets)) {
-    const text = 'no host agent is running, so the UPS, supervisor or relays in zoo.cfg are unused';
-    yield finding('warning', 'host-agent', text, 'sudo systemctl enable --now picket-host');
+  if (hasAgentDevices(config) && isFullAgentRunning(config) === false) {
+    const [cause, remedy] =
+      unit !== undefined && isAgentUnitActive()
+        ? ['the full host agent starts only at the next restart of picket-host', 'restart']
+        : ['no host agent is running', 'enable --now'];
+    const text = `${cause}, so the UPS, supervisor or relays in zoo.cfg are unused`;
+    yield finding('warning', 'host-agent', text, `sudo systemctl ${remedy} picket-host`);
   }
   const { own } = survey;
   const subject = sid === null ? 'the server' : `server ${sid}`;

@@ -140,6 +140,10 @@ async function planInstallation(
       'picket.cluster.tls': 'require',
       'picket.repair': settings.text('picket.repair') ?? 'true',
       'picket.voters': `${config.voters.max || 5}`,
+      // A board that was set up earlier keeps its agent.
+      ...(servers.length === 0 && {
+        'picket.host.agent': settings.text('picket.host.agent') ?? 'auto',
+      }),
       [SUPER_DIGEST]: digestOf(board, superLogin),
     },
     domain: options.domain,

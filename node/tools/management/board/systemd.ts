@@ -20,7 +20,7 @@ export function querySystemd(...args: string[]): { isOk: boolean; text: string }
 
 /** Skips missing units. After a timeout, systemd goes on with the job. Throws CommandError. */
 export async function systemctl(
-  action: 'start' | 'stop' | 'enable' | 'disable',
+  action: 'start' | 'stop' | 'restart' | 'enable' | 'disable',
   units: readonly string[],
   timeoutMs = 0,
 ): Promise<void> {

@@ -1,0 +1,39 @@
+/** Finds out whether this board runs the full host agent, and makes picket-host follow zoo.cfg. */
+import { hostLockName } from '../../../../firmware-host/host/host-lock.ts';
+import { isAgentKey, needsFullAgent } from '../../../common/config/keys/host-keys.ts';
+import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { attempt, readOrEmpty } from '../../../common/formats/optional-files.ts';
+import { errorMessage } from '../../../core/system-error.ts';
+import { print, warn } from '../command/report.ts';
+import type { LocalBoard, Values } from './local-board.ts';
+import { AGENT_UNIT, querySystemd, systemctl } from './systemd.ts';
+
+/** Undefined on a system that does not list its sockets. */
+export function isFullAgentRunning({ dataDir }: PeerConfig): boolean | undefined {
+  const sockets = readOrEmpty('/proc/net/unix');
+  const name = attempt(() => hostLockName(dataDir));
+  return sockets === '' ? undefined : new RegExp(`@${name}\\b`).test(sockets);
+}
+
+export function isAgentUnitActive(): boolean {
+  return querySystemd('is-active', AGENT_UNIT).isOk;
+}
+
+/** Call it after `values` were written. The service chooses what to run only when it starts. */
+export async function adjustHostAgent(board: LocalBoard, values: Values): Promise<void> {
+  const keys = Object.keys(values).filter(isAgentKey);
+  if (keys.length === 0 || board.server.unit === undefined) return;
+  const { config } = board.read();
+  const isNeeded = needsFullAgent(config);
+  if (isNeeded === isFullAgentRunning(config)) return;
+  try {
+    if (isAgentUnitActive()) await systemctl('restart', [AGENT_UNIT]);
+    // Only a new setting overrides the owner's decision to stop the service.
+    else if (isNeeded && keys.some((key) => values[key] !== null))
+      await systemctl('enable', [AGENT_UNIT]);
+    else return;
+    print(`${isFullAgentRunning(config) ? 'The full host agent' : 'Only the sensor loop'} runs.`);
+  } catch (error) {
+    warn(`the host agent did not start: ${errorMessage(error)}`);
+  }
+}
