@@ -77,7 +77,9 @@ for (const login of CONNACKS) {
 }
 
 test('packet ids wrap without harm, also onto a subscription whose SUBACK was dropped', async (t) => {
-  const { client, connection, stream, chunks } = await connect(t, CONNACKS[0]);
+  // On a busy machine, the missing SUBACK would time out before the ids wrap.
+  const limits = { ...BRIDGE_LIMITS, ackTimeoutMs: 3_600_000 };
+  const { client, connection, stream, chunks } = await connect(t, CONNACKS[0], limits);
   Reflect.deleteProperty(client.messageIdProvider, 'allocate');
   connection.subscribe('a', 0, {}, () => {});
   const message = { topic: 'a', payload: '', isRetained: false, properties: undefined };
