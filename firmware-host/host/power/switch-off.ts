@@ -250,7 +250,8 @@ class SwitchOffSteps {
       if (!(error instanceof AgentUnreachableError)) throw error;
       // If the request was sent, keep waiting: the shutdown may kill the agent before it responds.
       if (error.isRefused) return `${error.message} Its power was not cut.`;
-      if (!error.mayHaveStarted) return `${error.message} ${NOT_CUT_HINT}`;
+      const remedy = `Board ${sid} needs picket-host running, and picket.power.${sid} set there.`;
+      if (!error.mayHaveStarted) return `${error.message} ${NOT_CUT_HINT} ${remedy}`;
     }
     const deadlineMs = clock.nowMs() + timeouts.shutdownMsMax;
     for (let unreachableSinceMs: number | null = null; ; await pause(clock, timeouts.pollMs)) {

@@ -11,7 +11,7 @@ import { tempDir } from './temp-dir.ts';
 const LISTENER = `use Socket;
 $| = 1;
 socket(S, AF_UNIX, SOCK_DGRAM, 0) or die;
-bind(S, pack_sockaddr_un($ARGV[0])) or die;
+bind(S, pack_sockaddr_un($ARGV[0] =~ s/^@/\\0/r)) or die;
 print "listening\\n";
 while (defined recv(S, $message, 4096, 0)) { print "$message\\n" }`;
 
@@ -25,20 +25,18 @@ export function notifySkipReason(): string | undefined {
 
 export class NotifySocket {
   readonly listener: Program;
-  private readonly directory = tempDir();
+  private readonly address: string;
 
-  static async listen(): Promise<NotifySocket> {
-    const socket = new NotifySocket();
+  /** An address that starts with @ is abstract. */
+  static async listen(address = path.join(tempDir(), 'notify')): Promise<NotifySocket> {
+    const socket = new NotifySocket(address);
     await socket.listener.waitFor(/listening/);
     return socket;
   }
 
-  private constructor() {
+  private constructor(address: string) {
+    this.address = address;
     this.listener = new Program('perl', ['-e', LISTENER, this.address]);
-  }
-
-  private get address(): string {
-    return path.join(this.directory, 'notify');
   }
 
   /** The environment that systemd sets for a service with `WatchdogSec`. */

@@ -126,6 +126,20 @@ test('a replaced key is reported before the restart, but a rotation is not', asy
   assertExit(await run(b, ['check']), 0, /superDigest: does not match .*super-login/);
 });
 
+test('a relay restarts only picket-host, and doctor asks for that after a hand edit', async () => {
+  for (const board of boards) assert.match(board.read(), /^picket\.host\.agent=auto$/m);
+  const relay = 'picket.power.1=shelly,url=http://127.0.0.1:1';
+  const { length } = systemOf(a).calls;
+  // The fake systemd starts no agent.
+  await a.succeeds(`config set ${relay}`, /No restart is needed.*full host agent is not running/s);
+  await a.succeeds('config unset picket.power.1');
+  assert.deepEqual(systemOf(a).calls.slice(length), ['restart picket-host.service']);
+  a.set(relay);
+  const finding = /only at the next restart of picket-host.* sudo systemctl restart picket-host/;
+  assert.match((await a.start('doctor').awaitExit(60_000)).output.replace(/\s+/g, ' '), finding);
+  a.set('picket.power.1');
+});
+
 test('a refused restart changes nothing, and a board that is down is named', async () => {
   systemOf(b).kill();
   await a.refuses('config set maxCnxns=500 --wait 1s', ExitCode.boardNeeded, /not restarted/);

@@ -25,7 +25,7 @@ test('picket completion completes commands, actions and options in bash', { skip
   const script = `${await picketOutput(['completion'])}
     COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
   for (const [input, expected] of [
-    ['se', 'set server setting set-aside'],
+    ['se', 'set server sensor-plan setting set-aside'],
     ['log dump --l', '--log-dir'],
     ['members --f', '--forget'],
     ['power o', 'off on'],

@@ -1,6 +1,6 @@
 /**
  * Sends notifications to systemd without a socket from the launcher. Node.js cannot open a Unix
- * datagram socket, so a small shell runs `systemd-notify` for each line. It exits with this process.
+ * datagram socket, so a small shell runs `systemd-notify` for each line. It exits when we do.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Writable } from 'node:stream';

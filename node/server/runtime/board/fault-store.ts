@@ -86,7 +86,7 @@ export class RamFile {
       const own = path.dirname(file);
       const directory = fs.existsSync(own) ? own : path.dirname(own);
       return attempt(() => {
-        fs.accessSync(directory, fs.constants.W_OK);
+        fs.accessSync(directory, fs.constants.W_OK | fs.constants.X_OK);
         return isInMemory(directory);
       });
     });

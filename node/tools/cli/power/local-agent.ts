@@ -9,7 +9,9 @@ import {
   type PowerOutcome,
   type ReportProgress,
 } from '../../../../firmware-host/host/power/protocol.ts';
+import { needsFullAgent } from '../../../common/config/keys/host-keys.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { settingRemedy } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { errorCode } from '../../../core/system-error.ts';
@@ -17,16 +19,14 @@ import { LocalLink, localAddress } from '../../../server/net/local/local-link.ts
 import { POWER_SOCKET } from '../../../storage/log/layout.ts';
 import { PermissionDeniedError } from '../../management/connection/own-config.ts';
 
-type AgentLocation = Pick<PeerConfig, 'dataDir' | 'file'>;
-
 /** Rejects with a user-facing error. */
 export function sendToLocalAgent(
-  location: AgentLocation,
+  config: PeerConfig,
   command: PowerCommand,
   report: ReportProgress,
 ): Promise<PowerOutcome> {
   return new Promise((resolve, reject) => {
-    const socket = net.connect(localAddress(location.dataDir, POWER_SOCKET));
+    const socket = net.connect(localAddress(config.dataDir, POWER_SOCKET));
     let timer = setTimeout(() => socket.destroy(), HEARTBEAT_TIMEOUT_MS);
     const link = new LocalLink(socket, (fields) => {
       clearTimeout(timer);
@@ -38,7 +38,7 @@ export function sendToLocalAgent(
       link.close();
     });
     socket.once('connect', () => link.send(command));
-    socket.once('error', (error) => reject(explainConnectError(errorCode(error), location)));
+    socket.once('error', (error) => reject(explainConnectError(errorCode(error), config)));
     socket.once('close', () => {
       clearTimeout(timer);
       reject(new Error('the local host agent has stopped responding; see its log'));
@@ -46,10 +46,18 @@ export function sendToLocalAgent(
   });
 }
 
-function explainConnectError(code: string, { dataDir, file }: AgentLocation): Error {
+function explainConnectError(code: string, config: PeerConfig): Error {
+  const { dataDir, file } = config;
   const socket = path.join(dataDir, POWER_SOCKET);
   if (code === 'EACCES') return new PermissionDeniedError(socket);
   if (code === 'ENOENT' || code === 'ECONNREFUSED') {
+    if (!needsFullAgent(config)) {
+      const remedy = settingRemedy(config, 'picket.host.agent=always', 'here');
+      return new Error(
+        'this board has no picket.power.N setting, so its full host agent is off; add the relays ' +
+          `(docs/hardware/host-agent.md), or to use those of other boards, ${remedy}`,
+      );
+    }
     const command = `${picket('host')} ${shellQuote(file)}`;
     const remedy = `start its service, or run as the server's user: ${command}`;
     return new Error(`no host agent is listening on ${socket}; ${remedy}`);

@@ -32,8 +32,10 @@ export async function adjustHostAgent(board: LocalBoard, values: Values): Promis
     else if (isNeeded && keys.some((key) => values[key] !== null))
       await systemctl('enable', [AGENT_UNIT]);
     else return;
-    print(`${isFullAgentRunning(config) ? 'The full host agent' : 'Only the sensor loop'} runs.`);
   } catch (error) {
-    warn(`the host agent did not start: ${errorMessage(error)}`);
+    return warn(`picket-host did not start: ${errorMessage(error)}`);
   }
+  if (isFullAgentRunning(config)) print('The full host agent is running.');
+  else if (!isNeeded) print('The sensor loop has replaced the full host agent.');
+  else warn('the full host agent is not running; read journalctl -u picket-host');
 }

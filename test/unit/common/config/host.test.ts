@@ -10,12 +10,17 @@ function loadHostConfig(...lines: readonly string[]): HostConfig {
 }
 
 test('the host agent has a default port, and shuts down its board with systemd', () => {
-  assert.deepEqual(loadHostConfig(), { port: 4888, poweroff: ['systemctl', 'poweroff'] });
+  assert.deepEqual(loadHostConfig(), {
+    agent: 'always',
+    port: 4888,
+    poweroff: ['systemctl', 'poweroff'],
+  });
   const custom = loadHostConfig(
+    'picket.host.agent=auto',
     'picket.host.port=4999',
     'picket.host.poweroff=sudo  /sbin/poweroff',
   );
-  assert.deepEqual(custom, { port: 4999, poweroff: ['sudo', '/sbin/poweroff'] });
+  assert.deepEqual(custom, { agent: 'auto', port: 4999, poweroff: ['sudo', '/sbin/poweroff'] });
 });
 
 test('trial mode has no poweroff command unless one is configured', () => {

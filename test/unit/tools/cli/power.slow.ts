@@ -45,6 +45,13 @@ function runPicket(...args: readonly string[]): { code: number | null; text: str
 }
 
 describe('picket power', () => {
+  it('names the setting that starts the full agent on a plain board', () => {
+    const status = () => runPicket('power', 'status', '--config', config).text;
+    assert.match(status(), /no host agent is listening/);
+    configure('picket.host.agent=auto');
+    assert.match(status(), /full host agent is off; .*config set picket\.host\.agent=always/s);
+  });
+
   it('advises sudo for whichever file the user cannot read', () => {
     const command = path.join(CLI, 'power/power-command.js');
     const code = `
