@@ -13,11 +13,15 @@ $PICKET_SENSOR_PLAN
 END
 
 notify() {
-  [ -n "${NOTIFY_SOCKET-}" ] || return 0
   case ${PICKET_NOTIFY_FD-} in $$:*)
     printf %s "$1" 2>/dev/null >&"${PICKET_NOTIFY_FD#*:}" && return
   esac
   systemd-notify "$1"
+}
+
+# The prefix is the journal's priority.
+log_error() {
+  echo "${JOURNAL_STREAM:+<3>}$1" >&2
 }
 
 # The first line is the uptime. Each of the others has a query, its exit code and its output.
@@ -41,41 +45,44 @@ describe() {
   facts=$(timeout -s KILL 120 "$node" "$describer") && printf %s "$facts" >"$hardware"
 }
 
-# After a crash, the lock file names a process id that another process may have taken.
+# The lock may belong to a command, and after a crash, another process may have taken its owner's id.
 forward_power_failure() {
-  read -r pid _ 2>/dev/null <"$lock" || return
+  read -r pid _ 2>/dev/null <"$lock" && grep -qszx server "/proc/$pid/cmdline" || return
   for descriptor in "/proc/$pid/fd"/*; do
     [ "$descriptor" -ef "$lock" ] || continue
-    kill -s PWR "$pid" && echo 'notified the server of a power failure: SIGPWR' >&2
+    kill -s PWR "$pid" && log_error 'notified the server of a power failure: SIGPWR'
     return
   done
 }
 
-sleeper=
+sleeper='' poller='' polls=0
 trap forward_power_failure PWR
-trap 'kill $sleeper 2>/dev/null; rm -f "$readings" "$hardware"; exit 0' TERM INT
-trap '' QUIT USR1 USR2
-[ -t 2 ] || trap '' HUP
+trap 'exit 0' TERM INT
+trap 'kill $sleeper 2>/dev/null; rm -f "$readings" "$hardware"' EXIT
+trap '' HUP QUIT USR1 USR2
 mkdir -p "${readings%/*}" && rm -f "$readings" "$hardware" || exit 1
-[ "${WATCHDOG_USEC:-$WATCHDOG_USEC_MIN}" -ge $WATCHDOG_USEC_MIN ] ||
-  notify WATCHDOG_USEC=$WATCHDOG_USEC_MIN
+[ "$WATCHDOG_USEC" -ge $WATCHDOG_USEC_MIN ] || notify WATCHDOG_USEC=$WATCHDOG_USEC_MIN
 notify 'STATUS=Running the sensor loop: this board has no UPS, relay or supervisor'
 notify READY=1
 echo 'the sensor loop is up' >&2
 
-polls=0
+# All work is done in the background, because a shell runs no trap while it waits for a command.
 while :; do
-  # All work is done in the background, because a shell runs no trap while it waits for a command.
   sleep $INTERVAL_SECONDS &
   sleeper=$!
-  poll 2>/dev/null &
-  poller=$!
+  # A vcgencmd that hangs in the kernel cannot be killed. The server reports the missing readings.
+  if ! kill -0 "$poller" 2>/dev/null; then
+    [ -z "$poller" ] || wait "$poller" || [ $? -gt 128 ] || {
+      log_error "cannot write $readings; free some space in its file system"
+      exit 1
+    }
+    poll 2>/dev/null &
+    poller=$!
+  fi
   # Detached, because the shell remembers each job that it has not waited for.
   [ $polls != 0 ] || (describe &)
   polls=$(((polls + 1) % POLLS_PER_DESCRIPTION))
-  for child in $poller $sleeper; do
-    # A trap interrupts the wait.
-    while ! wait $child && kill -0 $child 2>/dev/null; do :; done
-  done
+  # A trap interrupts the wait.
+  while ! wait $sleeper && kill -0 $sleeper 2>/dev/null; do :; done
   notify WATCHDOG=1
 done

@@ -9,7 +9,7 @@ import type { PackageTarget } from './package-target.ts';
 
 const SERVICES = {
   'picket.service': 'the server; "systemctl status picket" shows its state',
-  'picket-host.service': 'the host agent, which kills a hung server and controls board power',
+  'picket-host.service': 'the host agent, which reads sensors and, if needed, controls board power',
   'picket-space.service': 'starts the server again after a full disk, once there is free space',
   'picket-retry@.service': 'retries a unit whose user, directories or sandbox could not be set up',
   'picket-backup.timer': 'daily backups; name their directory in /etc/picket/backup.env',

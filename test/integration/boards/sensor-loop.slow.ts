@@ -18,7 +18,7 @@ import {
 import { statusJson } from '../../helpers/commands/status-command.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { awaitExit, ServerHome } from '../../helpers/servers/server-home.ts';
+import { awaitExit, mountTmpfs, ServerHome, unmount } from '../../helpers/servers/server-home.ts';
 import { NotifySocket, notifySkipReason } from '../../helpers/system/notify-socket.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -46,7 +46,8 @@ function configure(...lines: string[]): void {
 
 function launch(words: string, env: Record<string, string> = {}): Program {
   const [program = '', ...args] = [...board.commandPrefix, 'sh', `${bin}/picket`];
-  return new Program(program, [...args, ...words.split(' '), home.configFile], { env });
+  const options = { env: { WATCHDOG_USEC: '30000000', ...env } };
+  return new Program(program, [...args, ...words.split(' '), home.configFile], options);
 }
 
 async function start(words: string, pattern: RegExp, env?: Record<string, string>) {
@@ -58,6 +59,10 @@ async function start(words: string, pattern: RegExp, env?: Record<string, string
 const startLoop = (env?: Record<string, string>) => start('host --watch', LOOP_IS_UP, env);
 const startServer = (env?: Record<string, string>) => start('server', /picket is up/, env);
 const childrenOf = ({ pid }: Program) => readOrEmpty(`/proc/${pid}/task/${pid}/children`);
+const sleeperOf = (loop: Program) =>
+  childrenOf(loop)
+    .split(' ')
+    .find((pid) => readOrEmpty(`/proc/${pid}/comm`) === 'sleep\n');
 
 /** What a server that starts now would read. */
 async function readingTexts(): Promise<string[]> {
@@ -107,13 +112,29 @@ describe('a plain board', { skip }, () => {
     }
   });
 
-  it('has the full agent without a RAM file system, and to report an invalid file', async () => {
-    const env = { RUNTIME_DIRECTORY: '/dev/null/picket' };
-    await (await start('host --watch', /the host agent is up/, env)).stop('SIGTERM');
+  it('has the full agent without a watchdog or /run, and to report an invalid file', async () => {
+    for (const env of [{ WATCHDOG_USEC: '' }, { RUNTIME_DIRECTORY: '/dev/null/picket' }])
+      await (await start('host --watch', /the host agent is up/, env)).stop('SIGTERM');
     configure('picket.host.agent=off');
     const { code, output } = await awaitExit(launch('host --watch'));
     assert.equal(code, 2);
     assert.match(output, /picket\.host\.agent=off: must be always or auto/);
+  });
+
+  it('gives way to the full agent when /run fills up', async (t) => {
+    const env = { RUNTIME_DIRECTORY: tempDir() };
+    mountTmpfs(env.RUNTIME_DIRECTORY, 'size=64k');
+    t.after(() => unmount(env.RUNTIME_DIRECTORY));
+    const loop = await startLoop(env);
+    const files = () => fs.readdirSync(env.RUNTIME_DIRECTORY);
+    await until('both files', WAIT_MS, () => files().length === 2);
+    // Otherwise each record would reuse the space of the previous one.
+    for (const name of files()) fs.rmSync(path.join(env.RUNTIME_DIRECTORY, name));
+    assert.throws(() => fs.writeFileSync(`${env.RUNTIME_DIRECTORY}/other`, Buffer.alloc(2 ** 20)));
+    const { code, output } = await loop.awaitExit(WAIT_MS);
+    assert.equal(code, 1);
+    assert.match(output, /cannot write .*readings/);
+    await start('host --watch', /the host agent is up/, env);
   });
 
   it('reports the readings and the failures of vcgencmd as the full agent does', async () => {
@@ -155,20 +176,27 @@ describe('a plain board', { skip }, () => {
     assert.match(boards[0]?.facts.memory ?? '', /GB/);
   });
 
-  it('forwards SIGPWR to the server, and never to a process that has taken its id', async () => {
+  it('forwards SIGPWR to the server, and never to another process', async () => {
     const [server, loop] = [await startServer(), await startLoop()];
     for (const signal of ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGPWR'])
       process.kill(loop.pid, signal);
     assert.equal((await awaitExit(server)).code, 26);
-    const bystander = new Program('cat', []);
-    fs.writeFileSync(path.join(home.dataDir, 'picket.flock'), `${bystander.pid} - -\n`);
-    const before = childrenOf(loop);
-    // As `systemctl kill` does. The loop then starts its next poll.
-    process.kill(-loop.pid, 'SIGPWR');
-    await until('the next poll', WAIT_MS, () => ![before, ''].includes(childrenOf(loop)));
+    const lock = path.join(home.dataDir, 'picket.flock');
+    for (const [name, file] of [
+      ['restore', lock],
+      ['server', '/dev/null'],
+    ] as const) {
+      const other = new Program('sh', ['-c', 'exec 3<"$1"; echo up; read -r _', name, file]);
+      await other.waitFor(/up/);
+      fs.writeFileSync(lock, `${other.pid} - -\n`);
+      const before = sleeperOf(loop);
+      // As `systemctl kill` does. The loop then starts its next poll.
+      process.kill(-loop.pid, 'SIGPWR');
+      await until('the next poll', WAIT_MS, () => ![before, undefined].includes(sleeperOf(loop)));
+      other.write('\n');
+      await other.awaitSuccess();
+    }
     assert.equal((await loop.stop('SIGTERM')).code, 0);
-    bystander.closeInput();
-    await bystander.awaitSuccess();
   });
 
   it('notifies through an abstract socket, also after that has been replaced', async () => {

@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import process from 'node:process';
+import { attempt } from '../../../common/formats/optional-files.ts';
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
 import { NotifyShell } from './notify-shell.ts';
@@ -95,9 +96,10 @@ export class ServiceManager {
         return;
       } catch {
         // The queue is full, or systemd has a new socket. The shell waits, and connects anew.
-        this.channel = this.startShell();
+        // If it cannot start either, the next message tries again.
+        this.channel = attempt(this.startShell) ?? this.channel;
       }
     }
-    this.channel.send(line);
+    if (typeof this.channel !== 'number') this.channel.send(line);
   }
 }

@@ -44,6 +44,9 @@ export interface FaultStore {
 const TMPFS_MAGIC = 0x01021994;
 const RAMFS_MAGIC = 0x858458f6;
 
+/** For a few small files. */
+const FREE_BLOCKS_MIN = 4;
+
 const RECORD_NAME_PATTERN = /^fault-[0-9a-f]+\.json$/;
 
 /** Returns the last fault of each server on this board, if this user can read it. */
@@ -87,7 +90,7 @@ export class RamFile {
       const directory = fs.existsSync(own) ? own : path.dirname(own);
       return attempt(() => {
         fs.accessSync(directory, fs.constants.W_OK | fs.constants.X_OK);
-        return isInMemory(directory);
+        return isInMemory(directory) && fs.statfsSync(directory).bavail >= FREE_BLOCKS_MIN;
       });
     });
   }

@@ -59,7 +59,7 @@ function explainConnectError(code: string, config: PeerConfig): Error {
       );
     }
     const command = `${picket('host')} ${shellQuote(file)}`;
-    const remedy = `start its service, or run as the server's user: ${command}`;
+    const remedy = `run sudo systemctl restart picket-host, or as the server's user: ${command}`;
     return new Error(`no host agent is listening on ${socket}; ${remedy}`);
   }
   return new Error(`cannot connect to ${socket} (${code}); see the host agent's log`);
