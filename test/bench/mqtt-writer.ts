@@ -32,7 +32,7 @@ export class Writer {
   private constructor(port: number, ready: () => void) {
     const replies = (count: number, _tag: number, error: string | null): void => {
       if (error !== null) throw new Error(`a write failed: ${error}`);
-      const nowMs = performance.now();
+      const nowMs = monotonicMs();
       for (let i = 0; i < count; i += 1) this.answeredAtMs.push(nowMs);
     };
     const lost = (reason: Error): never => {
@@ -48,7 +48,7 @@ export class Writer {
 
   /** Sends writes until there are `total`. */
   sendUpTo(total: number): void {
-    const nowMs = performance.now();
+    const nowMs = monotonicMs();
     while (this.sent < total) {
       this.session.send(roundRobin(FRAMES, this.sent), 0);
       this.sentAtMs.push(nowMs);
@@ -61,8 +61,17 @@ export class Writer {
   }
 }
 
+/** The system's monotonic clock, which all threads share. */
+export function monotonicMs(): number {
+  return Number(process.hrtime.bigint()) / 1e6;
+}
+
 /** The times from `startMs` to `endMs`, over the writes from number `first` on. */
-export function durations(first: number, startMs: number[], endMs: number[]): LatencyHistogram {
+export function durations(
+  first: number,
+  startMs: number[],
+  endMs: readonly number[],
+): LatencyHistogram {
   const histogram = new LatencyHistogram();
   for (let i = first; i < endMs.length; i += 1) histogram.add((endMs[i] ?? 0) - (startMs[i] ?? 0));
   return histogram;

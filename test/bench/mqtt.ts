@@ -6,11 +6,9 @@
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import type net from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import mqtt from 'mqtt';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { BRIDGE_LIMITS } from '../../node/server/mqtt/limits.ts';
 import { startMosquitto } from '../helpers/mqtt/mqtt.ts';
@@ -18,7 +16,8 @@ import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 import type { BareCommand, BareJob } from './bare-publisher.ts';
-import { durations, PATHS, Writer } from './mqtt-writer.ts';
+import { Subscriber } from './mqtt-subscriber.ts';
+import { durations, Writer } from './mqtt-writer.ts';
 import { cpuSeconds, residentMb } from './process-usage.ts';
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
@@ -53,39 +52,6 @@ const { values } = parseArgs({
 });
 const samples = new Map<string, number[]>();
 const cleanups: (() => unknown)[] = [];
-
-class Subscriber {
-  count = 0;
-  /** Messages of the bare client. */
-  bareCount = 0;
-  resyncs = 0;
-  isSettled = false;
-  /** When the event of each write arrived. */
-  readonly arrivedAtMs: number[] = [];
-  /** The bridge's first messages for writes, renamed for the bare client. */
-  readonly recorded: BareJob['messages'][number][] = [];
-
-  async start(url: string): Promise<void> {
-    const client = await mqtt.connectAsync(url, { protocolVersion: 5, reconnectPeriod: 0 });
-    cleanups.push(() => client.end(true));
-    (client.stream as net.Socket).setNoDelay(true);
-    client.on('message', (topic, payload) => this.onMessage(topic, payload));
-    await client.subscribeAsync('#', { qos: 1 });
-  }
-
-  private onMessage(topic: string, payload: Buffer): void {
-    this.count += 1;
-    const isEvent = topic.startsWith('picket/event/');
-    if (topic.startsWith('mqttjs')) this.bareCount += 1;
-    else if (topic === 'picket/event') this.resyncs += 1;
-    else if (topic === 'picket/cursor') this.isSettled ||= !payload.includes('"resync"');
-    else if (isEvent && payload.includes('"changed"')) this.arrivedAtMs.push(performance.now());
-    if (this.arrivedAtMs.length > 0 && this.recorded.length < 2 * PATHS.length) {
-      const renamed = topic.replace('picket', 'mqttjs');
-      this.recorded.push({ topic: renamed, payload: String(payload), retain: !isEvent });
-    }
-  }
-}
 
 async function startServers(config: readonly string[], nodeFlags: readonly string[] = []) {
   const ensemble = await PicketEnsemble.start(3, { ...DEFAULTS, wait: true, config, nodeFlags });
@@ -143,9 +109,9 @@ async function main(): Promise<void> {
   const broker = await startMosquitto('max_queued_messages 0');
   if (broker === undefined) throw new Error('needs Mosquitto: npm run suite -- install mosquitto');
   cleanups.push(broker.stop);
-  const subscriber = new Subscriber();
-  await subscriber.start(broker.url);
-  const { arrivedAtMs } = subscriber;
+  const subscriber = await Subscriber.start(broker.url);
+  cleanups.push(() => subscriber.stop());
+  const arrived = (): number => subscriber.arrivedAtMs.length;
   const profileDir = values['cpu-prof'];
   const flags = profileDir === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileDir}`];
   const keys = [
@@ -157,28 +123,32 @@ async function main(): Promise<void> {
   const { writer } = bridged;
   const drain = () =>
     until('all replies and events', WAIT_MS, () => {
-      if (subscriber.resyncs > 1) throw new Error('the bridge fell behind and resynced');
+      if (subscriber.count('resyncs') > 1) throw new Error('the bridge fell behind and resynced');
       const isAnswered = [writer, plain.writer].every((it) => it.answeredAtMs.length === it.sent);
-      return isAnswered && subscriber.isSettled && arrivedAtMs.length === writer.sent;
+      return isAnswered && subscriber.count('settled') > 0 && arrived() === writer.sent;
     });
   await drain();
   // The delay paces the load, so that the warm-up has small batches like the measurement.
   for (; writer.sent < WARMUP_WRITES; await delay(1)) {
-    const total = Math.min(writer.sent + WARMUP_BATCH, arrivedAtMs.length + BACKLOG);
+    const limit = arrived() + BACKLOG;
+    const total = Math.min(writer.sent + WARMUP_BATCH, limit);
     for (const servers of [bridged, plain]) servers.writer.sendUpTo(total);
-    if (total === arrivedAtMs.length + BACKLOG) await drain();
+    if (total === limit) await drain();
   }
   await drain();
-  const bare = await startBareClient({ url: broker.url, messages: subscriber.recorded });
+  const bare = await startBareClient({
+    url: broker.url,
+    messages: await subscriber.readRecorded(),
+  });
   const stopBare = async (): Promise<void> => {
     const sent = await bare.ask('stop');
-    await until("the bare client's messages", WAIT_MS, () => subscriber.bareCount === sent);
+    await until("the bare client's messages", WAIT_MS, () => subscriber.count('bare') === sent);
   };
   const shared = (name: string) => ({
     [`${name}, broker`]: [broker.program.pid],
     [`${name}, subscriber`]: [process.pid],
   });
-  const messages = () => subscriber.count;
+  const messages = () => subscriber.count('all');
 
   for (let round = 1; round <= rounds; round += 1) {
     process.stderr.write(`round ${round} of ${rounds}\n`);
@@ -188,8 +158,8 @@ async function main(): Promise<void> {
     await stopBare();
 
     const refill = (): void => {
-      if (writer.sent - arrivedAtMs.length > BACKLOG / 2) return;
-      writer.sendUpTo(arrivedAtMs.length + BACKLOG);
+      if (writer.sent - arrived() > BACKLOG / 2) return;
+      writer.sendUpTo(arrived() + BACKLOG);
     };
     const serverCpu = { 'bridge, publisher': bridged.leader, followers: bridged.followers };
     const bridgeCpu = { ...serverCpu, ...shared('bridge') };
@@ -204,20 +174,20 @@ async function main(): Promise<void> {
         const step = (elapsedMs: number): void => {
           const due = before + Math.floor((elapsedMs * rate) / 1000);
           // Slow down before the bridge would lose changes, which happens on a slow machine.
-          const limit = name === 'bridged' ? arrivedAtMs.length + 4 * BACKLOG : due;
+          const limit = name === 'bridged' ? arrived() + 4 * BACKLOG : due;
           writer.sendUpTo(Math.min(due, limit));
         };
         const cpu = { [`${name} CPU ${rate}`]: leader };
         const { first } = await measure(step, () => writer.sent, cpu, drain);
         if (name === 'control') await stopBare();
-        const recordTimes = (what: string, startMs: number[], endMs: number[]): void => {
+        const recordTimes = (what: string, startMs: number[], endMs: readonly number[]): void => {
           const times = durations(first, startMs, endMs);
           for (const percent of [50, 99])
             record(`${name} ${what} p${percent} ${rate}`, times.percentileMs(percent));
         };
         record(`${name} memory ${rate}`, residentMb(leader));
         recordTimes('write', sentAtMs, answeredAtMs);
-        if (name === 'bridged') recordTimes('delay', answeredAtMs, arrivedAtMs);
+        if (name === 'bridged') recordTimes('delay', answeredAtMs, subscriber.arrivedAtMs);
       }
     }
   }
