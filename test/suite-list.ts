@@ -276,7 +276,7 @@ export const SUITES = {
   'bench-regression': {
     about: 'fails if a board costs more CPU time, memory or wear than in the last release; root',
     steps: ['bench/whole-board --check'],
-    minutes: 14,
+    minutes: 26,
   },
 } satisfies Suites;
 

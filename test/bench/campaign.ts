@@ -175,7 +175,7 @@ export class Campaign {
     }
   }
 
-  /** All kinds idle at the same time. `whole-board.ts` measures a server with its host agent. */
+  /** All kinds idle at the same time. `whole-board.ts` measures whole boards. */
   private async runIdleTest(): Promise<void> {
     const { kinds, log } = this.options;
     log(`idle for ${(SETTLE_MS + IDLE_MS) / 1000} s`);

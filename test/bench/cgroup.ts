@@ -68,7 +68,8 @@ export class Cgroup {
       fs.writeFileSync(path.join(mount, 'cgroup.subtree_control'), enable);
     }
     existing.add(this);
-    for (const controller of controllers) {
+    // On v2, every group accounts for its CPU time.
+    for (const controller of this.isV2 ? controllers : [...controllers, 'cpuacct']) {
       const origin = this.isV2
         ? path.join(mount, ownCgroup(membership, ''))
         : path.join(mount, controller, ownCgroup(membership, controller));
@@ -88,6 +89,13 @@ export class Cgroup {
   get pids(): number[] {
     const [file = ''] = this.procsFiles;
     return fs.readFileSync(file, 'utf8').match(/\d+/g)?.map(Number) ?? [];
+  }
+
+  /** The CPU time so far, including that of processes that have exited. */
+  get cpuMs(): number {
+    const read = (file: string): string => fs.readFileSync(this.pathOf(file), 'utf8');
+    if (!this.isV2) return Number(read('cpuacct.usage')) / 1e6;
+    return Number(/^usage_usec (\d+)/m.exec(read('cpu.stat'))?.[1]) / 1000;
   }
 
   add(pid: number): void {

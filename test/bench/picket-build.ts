@@ -12,11 +12,12 @@ import { runCommand } from '../helpers/system/system-commands.ts';
 import { log } from './command-line.ts';
 
 const LAUNCHER = 'deploy/debian/files/picket.sh';
+const SENSOR_LOOP = 'deploy/bin/sensor-loop.sh';
 
 export class PicketBuild {
   private readonly directory: string;
   private readonly node: string;
-  private readonly commands = new Map<number | undefined, readonly string[]>();
+  private sharedCommand: readonly string[] | undefined;
 
   /** This checkout, with the Node.js binary `node` or else the packaged one. */
   static async current(node?: string): Promise<PicketBuild> {
@@ -39,6 +40,10 @@ export class PicketBuild {
     return JSON.parse(fs.readFileSync(path.join(this.directory, 'package.json'), 'utf8')).version;
   }
 
+  get hasSensorLoop(): boolean {
+    return fs.existsSync(path.join(this.directory, SENSOR_LOOP));
+  }
+
   /** Another commit or a released version, with the same Node.js. It is built on first use. */
   atCommit(name: string): PicketBuild {
     const commit = RELEASES.find(({ version }) => version === name)?.commit ?? name;
@@ -52,24 +57,25 @@ export class PicketBuild {
     return new PicketBuild(buildReleased({ commit: stdout.trim() }).directory, this.node);
   }
 
-  /**
-   * The `picket` command. Each `board` has its own copy of Node.js, so that its processes share
-   * the binary's pages only with each other, and their PSS is what a real board would show.
-   */
-  command(board?: number): readonly string[] {
-    const command = this.commands.get(board) ?? this.install(board !== undefined);
-    this.commands.set(board, command);
-    return command;
+  /** The `picket` command, for servers that share one Node.js. */
+  command(): readonly string[] {
+    if (this.sharedCommand !== undefined) return this.sharedCommand;
+    if (process.platform === 'linux') evictFromCache(this.node);
+    const home = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-package-'));
+    this.sharedCommand = this.install(home, fs.symlinkSync);
+    return this.sharedCommand;
   }
 
-  private install(hasOwnNode: boolean): readonly string[] {
-    const home = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-package-'));
+  /** Installs into `home`, by default with a copy of Node.js. Returns the `picket` command. */
+  install(home: string, addNode: (from: string, to: string) => void = fs.copyFileSync): string[] {
     const [node, picket] = [path.join(home, 'bin/node'), path.join(home, 'bin/picket')];
-    fs.mkdirSync(path.dirname(node));
-    if (hasOwnNode) fs.copyFileSync(this.node, node);
-    else fs.symlinkSync(this.node, node);
-    // Copying also caches the original, which other servers may be about to run.
-    if (process.platform === 'linux') for (const file of [node, this.node]) evictFromCache(file);
+    fs.mkdirSync(path.dirname(node), { recursive: true });
+    addNode(this.node, node);
+    if (this.hasSensorLoop) {
+      const script = path.join(home, 'bin', path.basename(SENSOR_LOOP));
+      fs.copyFileSync(path.join(this.directory, SENSOR_LOOP), script);
+      fs.chmodSync(script, 0o755);
+    }
     fs.symlinkSync(path.join(this.directory, 'dist'), path.join(home, 'dist'));
     const launcher = path.join(this.directory, LAUNCHER);
     // Release 0.1.0 has no package.

@@ -39,20 +39,12 @@ export function startCpuMeter(pids: readonly number[]): () => number {
 
 /** The sum of the proportional set sizes, in which a shared page counts once. */
 export function proportionalMb(pids: readonly number[]): number {
-  const read = (pid: number): string => fs.readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
-  return pids.reduce((sum, pid) => sum + parseMb(read(pid), 'Pss'), 0);
+  return sumMb(pids, 'smaps_rollup', 'Pss');
 }
 
 /** The sum of the memory that no file backs, which a board without swap cannot reclaim. */
 export function anonymousMb(pids: readonly number[]): number {
-  return pids.reduce((sum, pid) => {
-    try {
-      return sum + parseMb(fs.readFileSync(`/proc/${pid}/status`, 'utf8'), 'RssAnon');
-    } catch {
-      // A short-lived child has exited.
-      return sum;
-    }
-  }, 0);
+  return sumMb(pids, 'status', 'RssAnon');
 }
 
 /** The largest resident set among the processes, in MB (1,000,000 bytes). */
@@ -71,6 +63,17 @@ function parseTimes(stat: string, field: number): number {
   // The command name is in parentheses and may contain anything.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[field]) + Number(fields[field + 1])) / TICKS_PER_SECOND;
+}
+
+function sumMb(pids: readonly number[], file: string, field: string): number {
+  return pids.reduce((sum, pid) => {
+    try {
+      return sum + parseMb(fs.readFileSync(`/proc/${pid}/${file}`, 'utf8'), field);
+    } catch {
+      // A short-lived child has exited.
+      return sum;
+    }
+  }, 0);
 }
 
 function parseMb(text: string, field: string): number {

@@ -16,8 +16,6 @@ export interface LaunchOptions {
   readonly commandPrefix?: (sid: number) => readonly string[];
   /** The number of observers, in addition to the voters. Not for etcd. */
   readonly observers?: number;
-  /** Also starts a host agent for each server, if this kind has one. */
-  readonly hasAgents?: boolean;
   /** Gives ZooKeeper a heap for a million znodes. */
   readonly hasLargeHeap?: boolean;
   /** Makes ZooKeeper detect a silent server as early as Picket does by default. */
@@ -60,9 +58,9 @@ const RETRY_MS = 10;
 const SERVING_TIMEOUT_MS = 60_000;
 
 /** Starts several ensembles, calls `use` once all of them serve, and stops them. */
-export async function withServers(
-  launches: readonly (() => Promise<RunningServers>)[],
-  use: (running: readonly RunningServers[]) => Promise<unknown>,
+export async function withServers<Servers extends RunningServers>(
+  launches: readonly (() => Promise<Servers>)[],
+  use: (running: readonly Servers[]) => Promise<unknown>,
 ): Promise<void> {
   // All start together, so that they have the same age when they are measured.
   const outcomes = await Promise.allSettled(launches.map((launch) => launch()));

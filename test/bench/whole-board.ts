@@ -1,48 +1,56 @@
 /**
  * `npm run suite -- bench-whole-board`: what a board costs with the features of `picket init --mqtt
- * --web-ui read`, beside the last release and ZooKeeper. Each board is a control group with the
- * memory of a 1 GB board. The ensembles idle at the same time, and then take turns under load.
- * With `--check`, this is the suite `bench-regression`.
+ * --web-ui read`, beside the last release and ZooKeeper. The ensembles idle at the same time, and
+ * then take turns under load. With `--check`, this is the suite `bench-regression`.
  */
-import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { roundRobin } from '../../node/tools/cli/bench/load-client.ts';
 import { RELEASES } from '../helpers/apache/released.ts';
-import { startMosquitto } from '../helpers/mqtt/mqtt.ts';
+import { isZooKeeper39 } from '../helpers/apache/versions.ts';
+import { notifySkipReason } from '../helpers/system/notify-socket.ts';
 import { runCommand } from '../helpers/system/system-commands.ts';
 import { tempDir } from '../helpers/system/temp-dir.ts';
+import {
+  type BoardKind,
+  picketBoards,
+  type RunningBoards,
+  zookeeperBoards,
+} from './board-kinds.ts';
 import { MEMORY_MIB } from './board-model.ts';
-import { Cgroup, cgroupsMissing } from './cgroup.ts';
+import { cgroupsMissing } from './cgroup.ts';
 import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
 import { compareCosts, TOLERANCE } from './comparison.ts';
+import type { MockBoard } from './mock-board.ts';
 import { DATA, PATHS } from './mqtt-writer.ts';
 import { PicketBuild } from './picket-build.ts';
-import { anonymousMb, childCpuMs, proportionalMb, startCpuMeter } from './process-usage.ts';
+import { anonymousMb, childCpuMs, proportionalMb } from './process-usage.ts';
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
-import { type RunningServers, SERVERS, type ServerKind, withServers } from './server-kind.ts';
+import { SERVERS, withServers } from './server-kind.ts';
 import { alignColumns, formatNumber, formatRange } from './table.ts';
 import { runChecked, withDriver } from './tests.ts';
-import { picketKind, zookeeper } from './zookeeper-kinds.ts';
+import { zookeeper } from './zookeeper-kinds.ts';
 
 const HELP = `usage: npm run suite -- bench-whole-board [options]
   --against COMMIT  or a released version (default: the last release)
   --check           exit with code 1 if a cost has risen; adds reads, single writes and wear,
                     and omits ZooKeeper
   --rounds N        at least 2 with --check (default 5)
-  --idle N          seconds of measurement while idle (default 30)
+  --idle N          seconds of measurement while idle (default 96: three periods of the
+                    election's test connections)
   --settle N        seconds from the start to that measurement (default 75)
+  --rest N          seconds from the writes to the last measurement of memory (default 60)
   --node FILE       the Node.js of both builds (default: the packaged one)
-Needs root, Mosquitto and ZooKeeper. Exits with code 2 if it cannot measure.`;
+Needs root, Mosquitto, systemd-notify and ZooKeeper. Exits with code 2 if it cannot measure.`;
 
 const WRITES = 40_000;
 const WRITERS = 32;
 const SAMPLE_MS = 100;
+const MEMORY_SAMPLES = 5;
 const COMMAND_RUNS = 5;
 /** On a busy machine, an election can interrupt a round. */
 const RETRIES = 2;
@@ -54,6 +62,7 @@ const COSTS = {
   peak: `${formatNumber(WRITES)} writes: peak anonymous memory (MB)`,
   writeCpu: 'CPU time per write (µs)',
   loadedPss: 'PSS after the writes (MB)',
+  restedPss: 'PSS after the writes and a rest (MB)',
   get: 'picket get: CPU time (ms)',
   status: 'picket status: CPU time (ms)',
 };
@@ -67,20 +76,20 @@ const WEAR_COST = 'bytes written per single write';
 /** Enough for two snapshots. */
 const WEAR_WRITES = 8200;
 
-interface IdleTimes {
-  readonly settleSeconds: number;
-  readonly seconds: number;
+interface Times {
+  readonly settleMs: number;
+  readonly idleMs: number;
+  readonly restMs: number;
 }
 
-interface Contender {
-  readonly kind: ServerKind;
-  readonly build?: PicketBuild;
+interface Contender extends BoardKind {
   /** One value per round, by the cost's title. */
   readonly costs: Map<string, number[]>;
 }
 
-interface Boards {
-  readonly servers: RunningServers;
+/** A contender during a round. */
+interface Boards extends BoardKind {
+  readonly servers: RunningBoards;
   readonly connectString: string;
   pids(): number[];
   record(cost: string, value: number): void;
@@ -92,31 +101,40 @@ async function main(): Promise<void> {
       against: { type: 'string', default: RELEASES.at(-1)?.version ?? '' },
       check: { type: 'boolean', default: false },
       rounds: { type: 'string', default: '5' },
-      idle: { type: 'string', default: '30' },
+      idle: { type: 'string', default: '96' },
       settle: { type: 'string', default: '75' },
+      rest: { type: 'string', default: '60' },
       node: { type: 'string' },
       help: { type: 'boolean', default: false },
     },
   });
   if (values.help) return print(HELP);
   const rounds = parseRounds(values.rounds, values.check ? 2 : 1);
-  const idleTimes: IdleTimes = {
-    settleSeconds: parsePositive('settle', values.settle),
-    seconds: parsePositive('idle', values.idle),
+  const times: Times = {
+    settleMs: 1000 * parsePositive('settle', values.settle),
+    idleMs: 1000 * parsePositive('idle', values.idle),
+    restMs: 1000 * parsePositive('rest', values.rest),
   };
-  const problem = cgroupsMissing() ?? (values.check ? undefined : zookeeper.skipReason());
+  const problem =
+    cgroupsMissing() ?? notifySkipReason() ?? (values.check ? undefined : zookeeperMissing());
   if (problem !== undefined) throw new Error(problem);
   useScratchDirectory();
   const build = await PicketBuild.current(values.node);
-  const older = picketContender(values.against, build.atCommit(values.against));
-  const current = picketContender('this checkout', build);
-  const others: Contender[] = values.check ? [] : [{ kind: zookeeper, costs: new Map() }];
+  const withCosts = (kind: BoardKind): Contender => ({ ...kind, costs: new Map() });
+  const older = withCosts(picketBoards(values.against, build.atCommit(values.against)));
+  const current = withCosts(picketBoards('this checkout', build));
+  const others = values.check
+    ? []
+    : [
+        withCosts(await zookeeperBoards('ZooKeeper', false)),
+        withCosts(await zookeeperBoards('with TLS, AdminServer', true)),
+      ];
   for (let round = 1, failures = 0; round <= rounds; ) {
     log(`round ${round} of ${rounds}`);
     const builds = round % 2 === 1 ? [older, current] : [current, older];
     const contenders = [...builds, ...others];
     try {
-      await measureRound(contenders, idleTimes, values.check);
+      await measureRound(contenders, times, values.check);
       round += 1;
     } catch (error) {
       failures += 1;
@@ -130,81 +148,66 @@ async function main(): Promise<void> {
   print(`\nPer board, within ${MEMORY_MIB} MiB. Rounds: ${rounds}.`);
   print(`Measured on ${describeMachine(build.nodeVersion)}.`);
   if (values.check) checkCosts(older, current);
-  else print('ZooKeeper runs without TLS. Its JVMs share their code, which lowers their PSS.');
 }
 
-/** Each launch gets a new broker, so that no retained message causes extra work. */
-function picketContender(name: string, build: PicketBuild): Contender {
-  const keyFile = path.join(tempDir(), 'cluster.key');
-  fs.writeFileSync(keyFile, randomBytes(32).toString('hex'), { mode: 0o600 });
-  const launch: ServerKind['launch'] = async (options) => {
-    const broker = await startMosquitto();
-    if (broker === undefined) throw new Error('Mosquitto is missing: apt install mosquitto');
-    const config = [
-      `picket.cluster.keyFile=${keyFile}`,
-      'picket.cluster.tls=require',
-      `picket.mqtt.url=${broker.url}`,
-      'picket.mqtt.catchUp=true',
-      'picket.page=read',
-      // Keeps the host agents from shutting this machine down.
-      'picket.trial=true',
-    ];
-    try {
-      const servers = await picketKind(name, build, config).launch(options);
-      return { ...servers, stop: () => servers.stop().finally(() => broker.program.stop()) };
-    } catch (error) {
-      await broker.program.stop();
-      throw error;
-    }
-  };
-  return { kind: { ...picketKind(name, build), launch }, build, costs: new Map() };
+function zookeeperMissing(): string | undefined {
+  return isZooKeeper39 ? zookeeper.skipReason() : 'needs ZooKeeper 3.9: unset PICKET_ZOOKEEPER';
 }
 
 async function measureRound(
   contenders: readonly Contender[],
-  times: IdleTimes,
+  times: Times,
   hasWorkloads: boolean,
 ): Promise<void> {
-  const entries = contenders.map((it) => ({
-    ...it,
-    groups: Array.from(
-      { length: SERVERS },
-      () => new Cgroup({ memoryBytes: MEMORY_MIB * 2 ** 20 }),
-    ),
-  }));
-  const launches = entries.map(({ kind, groups }) => {
-    const commandPrefix = (sid: number) => groups[sid - 1]?.commandPrefix ?? [];
-    return () => kind.launch({ hasAgents: true, commandPrefix });
-  });
+  for (const board of contenders.flatMap(({ boards }) => boards)) board.reset();
+  const settledAtMs = performance.now() + times.settleMs;
+  const launches = contenders.map(({ launch }) => launch);
   await withServers(launches, async (running) => {
-    const all = entries.map(({ build, costs, groups }, index) => ({
-      build,
-      servers: running[index] as RunningServers,
-      connectString: running[index]?.ensemble?.connectString ?? '',
-      pids: () => groups.flatMap((group) => group.pids),
-      record: (cost: string, value: number) => costs.set(cost, [...(costs.get(cost) ?? []), value]),
-    }));
-    await Promise.all(all.map((boards) => measureIdle(boards, times)));
-    for (const boards of all) await measureWrites(boards);
-    for (const boards of all) if (boards.build) measureCommands(boards, boards.build);
+    const all = contenders.map(({ costs, ...kind }, index): Boards => {
+      const servers = running[index] as RunningBoards;
+      return {
+        ...kind,
+        servers,
+        connectString: servers.ensemble.connectString,
+        pids: () => kind.boards.flatMap(({ group }) => group.pids),
+        record: (cost, value) => costs.set(cost, [...(costs.get(cost) ?? []), value]),
+      };
+    });
+    await delay(Math.max(0, settledAtMs - performance.now()));
+    await Promise.all(all.map((boards) => measureIdle(boards, times.idleMs)));
+    // An ensemble rests while the next ones write.
+    const rests: Promise<void>[] = [];
+    try {
+      for (const boards of all) {
+        await measureWrites(boards);
+        rests.push(measureRest(boards, times.restMs));
+      }
+    } finally {
+      await Promise.all(rests);
+    }
+    for (const boards of all) if (boards.picket) measureCommands(boards, boards.picket);
     if (hasWorkloads) for (const boards of all) await measureWorkloads(boards);
     if (hasWorkloads) for (const boards of all) await measureWear(boards);
+    await Promise.all(running.map((servers) => servers.verify()));
   });
-  for (const group of entries.flatMap(({ groups }) => groups)) group.remove();
 }
 
-async function measureIdle({ pids, record }: Boards, times: IdleTimes): Promise<void> {
-  await delay(times.settleSeconds * 1000);
+async function measureIdle({ boards, pids, record }: Boards, idleMs: number): Promise<void> {
   const startMs = performance.now();
-  const readCpuMs = startBoardCpuMeter(pids());
-  await delay(times.seconds * 1000);
+  const readCpuMs = startBoardCpuMeter(boards);
+  await delay(idleMs);
   record(COSTS.idleCpu, (readCpuMs() * 1000) / (performance.now() - startMs));
-  record(COSTS.idlePss, proportionalMb(pids()) / SERVERS);
-  record(COSTS.idleAnonymous, anonymousMb(pids()) / SERVERS);
-  record(COSTS.processes, pids().length / SERVERS);
+  record(COSTS.idlePss, await samplePerBoard(() => proportionalMb(pids())));
+  record(COSTS.idleAnonymous, await samplePerBoard(() => anonymousMb(pids())));
+  record(COSTS.processes, await samplePerBoard(() => pids().length));
 }
 
-async function measureWrites({ connectString, pids, record }: Boards): Promise<void> {
+async function measureRest({ pids, record }: Boards, restMs: number): Promise<void> {
+  await delay(restMs);
+  record(COSTS.restedPss, await samplePerBoard(() => proportionalMb(pids())));
+}
+
+async function measureWrites({ connectString, boards, pids, record }: Boards): Promise<void> {
   // One session per server, so that it does not matter which one leads.
   const clients = connectString.split(',').map((it) => new ZooKeeperClient({ connectString: it }));
   let peakMb = 0;
@@ -214,7 +217,7 @@ async function measureWrites({ connectString, pids, record }: Boards): Promise<v
   try {
     await Promise.all(clients.map((client) => client.connect()));
     await Promise.all(['/bench', ...PATHS].map((znode) => clients[0]?.create(znode, DATA)));
-    const readCpuMs = startBoardCpuMeter(pids());
+    const readCpuMs = startBoardCpuMeter(boards);
     const write = async (writer: number): Promise<void> => {
       for (let i = writer; i < WRITES; i += WRITERS)
         await roundRobin(clients, writer).setData(roundRobin(PATHS, i), DATA);
@@ -222,18 +225,18 @@ async function measureWrites({ connectString, pids, record }: Boards): Promise<v
     await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
     record(COSTS.writeCpu, (readCpuMs() * 1000) / WRITES);
     record(COSTS.peak, peakMb / SERVERS);
-    record(COSTS.loadedPss, proportionalMb(pids()) / SERVERS);
+    record(COSTS.loadedPss, await samplePerBoard(() => proportionalMb(pids())));
   } finally {
     clearInterval(sampler);
     await Promise.all(clients.map((client) => client.close()));
   }
 }
 
-async function measureWorkloads({ servers, pids, record }: Boards): Promise<void> {
+async function measureWorkloads({ servers, boards, record }: Boards): Promise<void> {
   const context = { servers, durationMs: WORKLOAD_MS, warmupMs: 0 };
   for (const [cost, work] of Object.entries(WORKLOADS)) {
     await withDriver(context, { ...work, rate: null }, async (driver) => {
-      const readCpuMs = startBoardCpuMeter(pids());
+      const readCpuMs = startBoardCpuMeter(boards);
       const { answered } = await runChecked(driver);
       record(cost, (readCpuMs() * 1000) / answered);
     });
@@ -260,9 +263,9 @@ async function measureWear({ connectString, record }: Boards): Promise<void> {
   }
 }
 
-function measureCommands({ connectString, record }: Boards, build: PicketBuild): void {
+function measureCommands({ connectString, record }: Boards, command: readonly string[]): void {
   // A board has no extra certificates, and reading them would slow down every start.
-  const picket = ['-u', 'NODE_EXTRA_CA_CERTS', ...build.command(1)];
+  const picket = ['-u', 'NODE_EXTRA_CA_CERTS', ...command];
   const measure = (...args: string[]): number => {
     const beforeMs = childCpuMs([process.pid]);
     for (let run = 0; run < COMMAND_RUNS; run += 1)
@@ -274,9 +277,17 @@ function measureCommands({ connectString, record }: Boards, build: PicketBuild):
 }
 
 /** The average of the boards, including children that come and go. */
-function startBoardCpuMeter(pids: readonly number[]): () => number {
-  const [readCpuMs, beforeMs] = [startCpuMeter(pids), childCpuMs(pids)];
-  return () => (readCpuMs() + childCpuMs(pids) - beforeMs) / SERVERS;
+function startBoardCpuMeter(boards: readonly MockBoard[]): () => number {
+  const read = (): number => boards.reduce((sum, { group }) => sum + group.cpuMs, 0) / SERVERS;
+  const beforeMs = read();
+  return () => read() - beforeMs;
+}
+
+/** The median of a few samples, so that a short-lived child does not count. */
+async function samplePerBoard(read: () => number): Promise<number> {
+  const samples = [read()];
+  while (samples.length < MEMORY_SAMPLES) samples.push(await delay(SAMPLE_MS).then(read));
+  return Number(medianOf(samples)) / SERVERS;
 }
 
 function checkCosts(older: Contender, current: Contender): void {
@@ -294,10 +305,11 @@ function printTable(others: readonly Contender[], older: Contender, current: Con
   const measured = titles.filter((cost) => current.costs.has(cost));
   const rows = measured.map((cost) => {
     const medians = columns.map(({ costs }) => formatMedian(costs.get(cost) ?? []));
-    const ratio = formatRatio(older.costs.get(cost) ?? [], current.costs.get(cost) ?? []);
-    return [cost, ...medians, ratio];
+    const [before = [], after = []] = [older, current].map(({ costs }) => costs.get(cost));
+    return [cost, ...medians, ...formatRatios(before, after)];
   });
-  const head = ['', ...columns.map(({ kind }) => kind.name), 'ratio (95 % interval)'];
+  const ratios = ['ratio of medians (range)', '95 % interval'];
+  const head = ['', ...columns.map(({ name }) => name), ...ratios];
   print(['', ...alignColumns([head, ...rows])].join('\n'));
 }
 
@@ -306,10 +318,14 @@ function formatMedian(values: readonly number[]): string {
   return median === undefined ? '–' : formatNumber(median) + formatRange(values);
 }
 
-function formatRatio(before: readonly number[], after: readonly number[]): string {
-  if (after.length === 1) return (Number(after[0]) / Number(before[0])).toFixed(2);
-  const { ratio, low, high } = compareCosts(before, after);
-  return `${ratio.toFixed(2)} (${low.toFixed(2)} to ${high.toFixed(2)})`;
+/** The range and the interval come from the ratios within each round. */
+function formatRatios(before: readonly number[], after: readonly number[]): string[] {
+  const ratio = (Number(medianOf(after)) / Number(medianOf(before))).toFixed(3);
+  if (after.length === 1) return [ratio, '–'];
+  const ratios = after.map((value, round) => value / Number(before[round]));
+  const span = (from: number, to: number): string => `${from.toFixed(2)}–${to.toFixed(2)}`;
+  const { low, high } = compareCosts(before, after);
+  return [`${ratio} (${span(Math.min(...ratios), Math.max(...ratios))})`, span(low, high)];
 }
 
 await runMain(main, 2);

@@ -8,8 +8,11 @@ import { RequestLoad } from '../../node/tools/cli/bench/request-load.ts';
 import type { Requests } from '../../node/tools/cli/bench/requests.ts';
 import { prepareWorkload } from '../../node/tools/cli/bench/workloads.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
-import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
-import { startHosts } from '../helpers/boards/board-host.ts';
+import {
+  ApacheEnsemble,
+  type ApacheOptions,
+  apacheUnavailableReason,
+} from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, picketSkipReason } from '../helpers/servers/picket.ts';
 import type { PicketBuild } from './picket-build.ts';
@@ -47,31 +50,13 @@ export function picketKind(
     warmupSeconds: WARMUP_SECONDS,
     hasEnsemble: true,
     skipReason: picketSkipReason,
-    launch: async ({ hasAgents = false, ...options }) => {
-      const commandOf = (sid: number) => build.command(hasAgents ? sid : undefined);
-      // Install first, so that no server starts while files are being copied.
-      for (let sid = 1; sid <= SERVERS; sid += 1) commandOf(sid);
+    launch: async (options) => {
       // Enable the admin port, because by default the web UI runs and records every change.
       const configOf = () => ['admin.enableServer=true', 'admin.serverPort=0'];
+      const commandOf = () => build.command();
       const ensembleOptions = { ...DEFAULTS, ...options, config, configOf, commandOf };
       const ensemble = await PicketEnsemble.start(countServers(options), ensembleOptions);
-      const servers = toRunningServers(ensemble, () => build.version);
-      if (!hasAgents) return servers;
-      try {
-        const agentOf = (sid: number) => [
-          ...(options.commandPrefix?.(sid) ?? []),
-          ...commandOf(sid),
-        ];
-        const agents = [...(await startHosts(ensemble, agentOf)).values()];
-        const stop = async (): Promise<void> => {
-          await Promise.all(agents.map((agent) => agent.stop()));
-          await servers.stop();
-        };
-        return { ...servers, stop };
-      } catch (error) {
-        await servers.stop();
-        throw error;
-      }
+      return toRunningServers(ensemble, () => build.version);
     },
   };
 }
@@ -81,30 +66,32 @@ export const zookeeper: ServerKind = {
   warmupSeconds: WARMUP_SECONDS,
   hasEnsemble: true,
   skipReason: apacheUnavailableReason,
-  launch: async (options) => {
-    const ensembleOptions = {
-      ...DEFAULTS,
-      ...options,
-      ...(options.hasShortTimeouts ? SHORT_TIMEOUTS : {}),
-      jvmSize: [options.hasLargeHeap ? LARGE_HEAP : HEAP],
-    };
-    // `3.9.6-<commit>, built on ...`
-    return toRunningServers(
-      await ApacheEnsemble.start(countServers(options), ensembleOptions),
-      (reported) => reported.replace(/-.*/, ''),
-    );
-  },
+  launch: launchZooKeeper,
 };
+
+export async function launchZooKeeper(options: LaunchOptions & ApacheOptions) {
+  const ensembleOptions = {
+    ...DEFAULTS,
+    ...options,
+    ...(options.hasShortTimeouts ? SHORT_TIMEOUTS : {}),
+    jvmSize: [options.hasLargeHeap ? LARGE_HEAP : HEAP],
+  };
+  // `3.9.6-<commit>, built on ...`
+  return toRunningServers(
+    await ApacheEnsemble.start(countServers(options), ensembleOptions),
+    (reported) => reported.replace(/-.*/, ''),
+  );
+}
 
 function countServers({ observers = 0 }: LaunchOptions): number {
   return SERVERS + observers;
 }
 
 /** `parseVersion` extracts the version from the string that `srvr` reports. */
-function toRunningServers(
+export function toRunningServers(
   ensemble: Ensemble,
   parseVersion: (reported: string) => string,
-): RunningServers {
+): RunningServers & { readonly ensemble: Ensemble } {
   const { connectString } = ensemble;
   const { hosts } = parseConnectString(connectString);
   return {

@@ -21,10 +21,7 @@ export function startHost(
 }
 
 /** Starts a watch-only host agent for each running server. Returns them by sid. */
-export async function startHosts(
-  ensemble: Ensemble,
-  commandOf?: (sid: number) => readonly string[],
-): Promise<ReadonlyMap<number, Program>> {
+export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number, Program>> {
   // The agents share this machine, so each needs its own port.
   const ports = await claimPorts(ensemble.servers.length);
   for (const [i, { dir }] of ensemble.servers.entries()) {
@@ -32,10 +29,7 @@ export async function startHosts(
   }
   const hosts = new Map(
     ensemble.servers.map(({ sid, dir }) => {
-      return [
-        sid,
-        startHost(path.join(dir, 'zoo.cfg'), ['--watch'], {}, commandOf?.(sid)),
-      ] as const;
+      return [sid, startHost(path.join(dir, 'zoo.cfg'), ['--watch'])] as const;
     }),
   );
   try {
