@@ -52,16 +52,43 @@ export function readText(file: string): Promise<string | null> {
   });
 }
 
+/**
+ * Like `readText`, but without the round trip to the thread pool, which costs several times as much
+ * as the read. It cannot time out, so use it only for a value that the kernel keeps in memory.
+ */
+export function readMemoryFile(file: string): string | null {
+  let text: string | null = null;
+  try {
+    text = fs.readFileSync(file, 'utf8').trim();
+  } catch {
+    // The device has disappeared.
+  }
+  onRead?.(file, text);
+  return text;
+}
+
 /** Resolves to null unless the file holds an integer. */
 export async function readNumber(file: string): Promise<number | null> {
-  const text = await readText(file);
+  return toInteger(await readText(file));
+}
+
+export function readMemoryNumber(file: string): number | null {
+  return toInteger(readMemoryFile(file));
+}
+
+function toInteger(text: string | null): number | null {
   return text !== null && /^-?\d+$/.test(text) ? Number(text) : null;
 }
 
 /** Lists a directory in natural order (`hwmon2` before `hwmon10`); empty if it does not exist. */
-export async function listDirectory(directory: string): Promise<string[]> {
-  const names = await fs.promises.readdir(directory).catch(() => []);
-  return names.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
+export function listDirectory(directory: string): string[] {
+  try {
+    // Missing sensors are looked up again and again, and an exception is expensive.
+    const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
+    return names.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
+  } catch {
+    return [];
+  }
 }
 
 /** Pads numbers so that they sort correctly. `localeCompare` would load 3 MB of locale data. */
@@ -72,7 +99,7 @@ function sortKey(name: string): string {
 /** Lists the devices that report their kind in `kindFile`, in numeric order. */
 export async function listDevices(directory: string, kindFile: string): Promise<Device[]> {
   const devices: Device[] = [];
-  for (const name of await listDirectory(directory)) {
+  for (const name of listDirectory(directory)) {
     const kind = await readText(path.join(directory, name, kindFile));
     if (kind !== null && kind !== '') devices.push({ directory: path.join(directory, name), kind });
   }

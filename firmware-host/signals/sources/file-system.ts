@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import type { BlockDevice } from '../flash-device.ts';
-import { readNumber, readText } from '../kernel-files.ts';
+import { readMemoryFile, readMemoryNumber, readNumber, readText } from '../kernel-files.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findFileSystem(
@@ -15,7 +15,8 @@ export async function findFileSystem(
   if (disk === null) return unsupported('the journal is not on a block device');
   const { partition } = disk;
   const counters = path.join(root, 'sys/fs/ext4', partition);
-  const initialCount = await readNumber(path.join(counters, 'errors_count'));
+  const countFile = path.join(counters, 'errors_count');
+  const initialCount = await readNumber(countFile);
   if (initialCount === null)
     return unsupported(`${partition} is not ext4, and only ext4 counts errors`);
   const lastError = await readNumber(path.join(counters, 'last_error_time'));
@@ -24,8 +25,8 @@ export async function findFileSystem(
   return {
     intervalMs: 5000,
     read: async () => {
-      const count = await readNumber(path.join(counters, 'errors_count'));
-      const readOnly = await isReadOnly(root, disk);
+      const count = readMemoryNumber(countFile);
+      const readOnly = isReadOnly(root, disk);
       if (count === null || readOnly === null) return unknown();
       // Clamp at 0, because fsck resets the counter.
       const errors = Math.max(0, count - baseline);
@@ -37,9 +38,9 @@ export async function findFileSystem(
   };
 }
 
-/** Resolves to null if the file system is not ext4. */
-export async function isReadOnly(root: string, disk: BlockDevice): Promise<boolean | null> {
-  const options = await readText(path.join(root, 'proc/fs/ext4', disk.partition, 'options'));
+/** Null if the file system is not ext4. */
+export function isReadOnly(root: string, disk: BlockDevice): boolean | null {
+  const options = readMemoryFile(path.join(root, 'proc/fs/ext4', disk.partition, 'options'));
   // After an error, newer kernels keep `rw` and add `emergency_ro`.
   return options === null ? null : /^(?:ro|emergency_ro)$/m.test(options);
 }

@@ -1,7 +1,7 @@
 /** The number of physical network interfaces with a link. Virtual interfaces are ignored. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { listDirectory, readText } from '../kernel-files.ts';
+import { listDirectory, readMemoryFile } from '../kernel-files.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 /** The state `unknown` counts as a link, because some drivers never report any other state. */
@@ -9,7 +9,7 @@ const HAS_LINK = / (?:up|unknown)$/;
 
 export async function findLink(root: string): Promise<SourceLookup> {
   const directory = path.join(root, 'sys/class/net');
-  const names = await listDirectory(directory);
+  const names = listDirectory(directory);
   const interfaces = names.filter((name) => fs.existsSync(path.join(directory, name, 'device')));
   if (interfaces.length === 0) return unsupported('no physical network interface is visible');
   return {
@@ -18,7 +18,7 @@ export async function findLink(root: string): Promise<SourceLookup> {
       const states: string[] = [];
       for (const name of interfaces) {
         // Use `operstate`, because `carrier` is unreadable while an interface is down.
-        const state = await readText(path.join(directory, name, 'operstate'));
+        const state = readMemoryFile(path.join(directory, name, 'operstate'));
         if (state !== null) states.push(`${name} ${state}`);
       }
       if (states.length === 0) return unknown();

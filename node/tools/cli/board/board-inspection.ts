@@ -85,7 +85,7 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
   const { readings } = await board.poll();
   const findings = board.policy.predictFindings(timers.nowMs(), readings);
   const medium = findBlockDevice(root, device);
-  const isDiskReadOnly = medium !== null && (await isReadOnly(root, medium)) === true;
+  const isDiskReadOnly = medium !== null && isReadOnly(root, medium) === true;
   const { model, policy } = board;
   const lastFaults = readBoardFaults();
   const hasCardFailed = lastFaults.some(({ cause }) => cause === 'card');

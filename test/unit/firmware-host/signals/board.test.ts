@@ -600,6 +600,21 @@ describe('a poll', () => {
     assert.equal(await board.readingText('throttling'), 'full speed');
   });
 
+  it('reads a file in another thread if, and only if, its driver can block', async (t) => {
+    const board = new Fixture('pi4');
+    board.tree.putAll({ ...UPS, ...POE_HAT, ...PRESSURE });
+    await board.open();
+    const { mock } = t.mock.method(fs, 'readFileSync');
+    const { readings } = await board.poll();
+    for (const signal of ['heat', 'battery', 'mains', 'poe'] as const)
+      assert.equal(readings.get(signal)?.state, 'known', signal);
+    const names = mock.calls.map((call) => path.basename(String(call.arguments[0])));
+    assert.deepEqual(
+      new Set(names),
+      new Set(['in0_lcrit_alarm', 'errors_count', 'options', 'operstate', 'memory']),
+    );
+  });
+
   it('leaves threads for the journal when two sensors hang', async () => {
     let isHanging = false;
     let hungCount = 0;

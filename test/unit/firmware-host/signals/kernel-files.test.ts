@@ -6,11 +6,11 @@ import { test } from 'node:test';
 import { listDirectory } from '../../../../firmware-host/signals/kernel-files.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 
-test('names are sorted numerically, and a missing directory is empty', async () => {
+test('names are sorted numerically, and a missing directory is empty', () => {
   const directory = tempDir();
   const names = ['BAT0', 'hwmon2', 'hwmon10', 'hwmon10a2', 'hwmon10a11', 'rpi-poe'];
   for (const name of names.toReversed()) fs.writeFileSync(path.join(directory, name), '');
-  deepEqual(await listDirectory(directory), names);
+  deepEqual(listDirectory(directory), names);
   fs.rmSync(directory, { recursive: true });
-  deepEqual(await listDirectory(directory), []);
+  deepEqual(listDirectory(directory), []);
 });
