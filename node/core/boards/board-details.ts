@@ -51,18 +51,19 @@ export function pickBoardDetails(
   // Up to 0.5.0, only the reason says so.
   const isDegradedByStorage =
     report.isDegradedByStorage === true || report.reason === VOLATILE_VOTER_REASON;
-  return {
-    ...(isPort ? { secureClientPort: port } : {}),
-    ...(clusterTls === undefined ? {} : { clusterTls }),
-    ...(typeof isEncrypted === 'boolean' ? { isEncrypted } : {}),
-    ...(certificates.length === 0 ? {} : { certificates }),
-    ...(failedDials.length === 0 ? {} : { failedDials }),
-    ...(failoverRisk === '' ? {} : { failoverRisk }),
-    ...(volatileStorage === '' ? {} : { volatileStorage }),
-    ...(isDegradedByStorage && { isDegradedByStorage }),
-    ...(dataProblem === '' ? {} : { dataProblem }),
-    ...(onRestart === undefined ? {} : { onRestart }),
-    ...(sensorProblem === '' ? {} : { sensorProblem }),
-    ...(catchUp === '' ? {} : { catchUp }),
-  };
+  // Each view calls this for each board, and spreading costs much more than assigning.
+  const details: { -readonly [Key in keyof BoardDetails]: BoardDetails[Key] } = {};
+  if (isPort) details.secureClientPort = port;
+  if (clusterTls !== undefined) details.clusterTls = clusterTls;
+  if (typeof isEncrypted === 'boolean') details.isEncrypted = isEncrypted;
+  if (certificates.length > 0) details.certificates = certificates;
+  if (failedDials.length > 0) details.failedDials = failedDials;
+  if (failoverRisk !== '') details.failoverRisk = failoverRisk;
+  if (volatileStorage !== '') details.volatileStorage = volatileStorage;
+  if (isDegradedByStorage) details.isDegradedByStorage = true;
+  if (dataProblem !== '') details.dataProblem = dataProblem;
+  if (onRestart !== undefined) details.onRestart = onRestart;
+  if (sensorProblem !== '') details.sensorProblem = sensorProblem;
+  if (catchUp !== '') details.catchUp = catchUp;
+  return details;
 }

@@ -286,9 +286,11 @@ export class ForkWatch {
   private askSoleVoters(): void {
     const { zab, probe, boards, clock, onReport } = this.options;
     if (zab.leading === null || !zab.isServing) return;
+    const { soleVoters } = this.lineage.ancestry;
+    if (soleVoters.length === 0) return;
     const { servers = [] } = zab.configurations?.committed ?? {};
     const offlineSids = boards.view().boards.flatMap((it) => (it.role === 'offline' ? it.sid : []));
-    for (const { sid, host, port } of this.lineage.ancestry.soleVoters) {
+    for (const { sid, host, port } of soleVoters) {
       const key = `${sid} ${host} ${port}`;
       const member = servers.find((it) => it.host === host && it.electionPort === port);
       // The guard itself asks an absent member, but only under its present id.

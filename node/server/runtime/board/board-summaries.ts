@@ -96,7 +96,8 @@ export class BoardSummaries {
   }
 
   private summarize(sid: number, learner: LearnerHandler | undefined): ReportedSummary {
-    if (sid === this.options.config.sid) return { ...this.local.ownSummary(), role: 'leading' };
+    if (sid === this.options.config.sid)
+      return { ...this.local.condition(), role: 'leading', behind: 0 };
     const isOnline = learner !== undefined && !this.known.haltNotices.has(sid);
     if (!isOnline) return this.summarizeMissing(sid);
     return { ...this.summarizeLearner(learner), ...(learner.lagNotice && { catchUp: LAGGING }) };

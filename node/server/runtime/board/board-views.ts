@@ -129,15 +129,12 @@ export class BoardViews {
     const toWallClock = (forMs: number | null): number | null =>
       forMs === null ? null : Math.round(clock.wallMs() - (this.known.nowMs - atMs) - forMs);
     if (sid === config.sid) {
-      const { health, reason, forMs, celsius, card, facts } = this.local.ownSummary();
+      const { health, reason, forMs, ...condition } = this.local.condition();
       const { rejoinWait } = this.local;
       const isSpare = summary?.isSpare ?? null;
       const localView = {
         ...identity,
-        celsius,
-        card,
-        facts,
-        ...this.local.details,
+        ...condition,
         behind: summary?.behind ?? null,
         isSpare,
       };

@@ -28,6 +28,9 @@ export interface LocalBoardState {
 /** The leader's report on a board, without the fields derived from other state. */
 export type ReportedSummary = Omit<BoardSummary, 'boot' | 'isSpare'>;
 
+type Condition = BoardDetails &
+  Pick<BoardReport, 'sid' | 'health' | 'reason' | 'forMs' | 'celsius' | 'card' | 'facts'>;
+
 const HEALTHY: LocalBoardState = {
   health: 'sound',
   reason: '',
@@ -59,34 +62,31 @@ export class LocalReport {
   }
 
   report(): BoardReport {
-    const { config, boot, lastZxid, card, facts } = this.options;
-    const { health, reason, sinceMs, celsius, asksToGo } = this.boardState;
-    const forMs = sinceMs === null ? 0 : Math.max(0, this.known.nowMs - sinceMs);
-    const board = { card: card(), facts: facts(), zxid: lastZxid(), asksToGo };
+    const { boot, lastZxid } = this.options;
     const ends = Array.from(this.known.haltNotices, ([sid, halt]) => {
       return { sid, reason: halt.reason, agoMs: Math.max(0, this.known.nowMs - halt.atMs) };
     });
     return {
-      sid: config.sid,
+      ...this.condition(),
       boot,
-      health,
-      reason,
-      forMs,
-      celsius,
-      ...board,
-      ...this.details,
+      zxid: lastZxid(),
+      asksToGo: this.boardState.asksToGo,
       ...this.voters.reportFields,
       ...this.preferred.reportFields,
       ends,
     };
   }
 
-  ownSummary(): Omit<ReportedSummary, 'role'> {
-    const { sid, health, reason, forMs, celsius, card, facts } = this.report();
-    return { sid, health, reason, forMs, celsius, card, facts, ...this.details, behind: 0 };
+  /** The part of the report that every view shows. */
+  condition(): Condition {
+    const { config, card, facts } = this.options;
+    const { sid } = config;
+    const { health, reason, sinceMs, celsius } = this.boardState;
+    const forMs = sinceMs === null ? 0 : Math.max(0, this.known.nowMs - sinceMs);
+    return { sid, health, reason, forMs, celsius, card: card(), facts: facts(), ...this.details };
   }
 
-  get details(): BoardDetails {
+  private get details(): BoardDetails {
     const { config, isEncrypted, certificates, volatileStorage } = this.options;
     const data = this.options.data?.();
     return pickBoardDetails({
