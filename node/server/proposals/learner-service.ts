@@ -95,6 +95,7 @@ export class LearnerService implements Upstream {
    */
   takeTouched(): SessionTouch[] {
     if (this.listeners.size > 0) this.requestConfirmation();
+    if (this.touched.size === 0) return [];
     const touches = Array.from(this.touched.entries(), ([session, timeoutMs]) => ({
       session,
       timeoutMs,

@@ -421,6 +421,7 @@ export class PeerRuntime {
     const delayMs = Math.max(0, Math.ceil(deadlineMs - this.options.clock.monotonicMs()));
     this.cancelTick = this.options.clock.after(delayMs, () => {
       this.tickAtMs = Number.POSITIVE_INFINITY;
+      this.cancelTick = null;
       this.pauses.measure(deadlineMs);
       // Usually the deadline has since been postponed, for example by a heartbeat from the leader.
       if (this.zab.deadlineMs > this.options.clock.monotonicMs()) return this.scheduleTick();
