@@ -144,6 +144,8 @@ export class QuorumLink {
       return;
     }
     if (this.isDirty) return;
+    // On an idle link, nothing follows a heartbeat, and deferring it would cost an iteration.
+    if (message.type === 'ping') return this.flush();
     this.isDirty = true;
     this.handlers.onDirty(this);
   }

@@ -143,7 +143,7 @@ export class QuorumPort {
     return link.id;
   }
 
-  /** Encodes now and writes at the end of this event-loop iteration. No-op on a closed link. */
+  /** Encodes now and writes by the end of this event-loop iteration. No-op on a closed link. */
   send(link: number, message: ZabMessage): void {
     this.links.get(link)?.send(message);
   }

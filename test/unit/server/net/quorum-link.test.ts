@@ -115,3 +115,31 @@ it('requests that arrive together are delivered as a batch, except a reconfig', 
   const events = feedLink(packets(...requests, { type: 'ack', zxid: 9 }), undefined, 'learner');
   assert.deepEqual(events, ['request 0 1', 'request 2', 'request 3 4', 'ack 9']);
 });
+
+it('a ping is written at once, unless other messages wait for the end of the iteration', (t) => {
+  const ping = { type: 'ping', zxid: 1, sessions: [] } as const;
+  const unexpected = (): never => assert.fail('unexpected');
+  const socket = new FakeSocket();
+  const { mock } = t.mock.method(socket, 'write');
+  const written = () => mock.calls.map((call) => Buffer.from(call.arguments[0]));
+  const onDirty = t.mock.fn();
+  const stream = { from: 'learner', packetBytesMax: 1000, newImage: unexpected } as const;
+  const limits = { outboundBytesMax: 1000, packetBytesMax: 1000 };
+  const link = new QuorumLink(1, socket, stream, limits, {
+    onMessage: unexpected,
+    onFail: unexpected,
+    onDown: unexpected,
+    onActive: unexpected,
+    onDirty,
+    onClosed: unexpected,
+    afterIteration: unexpected,
+    nowMs: () => 0,
+  });
+  link.send(ping);
+  assert.equal(onDirty.mock.callCount(), 0);
+  link.send(proposal(1));
+  link.send(ping);
+  assert.deepEqual(written(), [packets(ping)]);
+  link.flush();
+  assert.deepEqual(written(), [packets(ping), packets(proposal(1), ping)]);
+});
