@@ -1,7 +1,7 @@
 /** The Raspberry Pi's undervoltage detector: 1 if it triggered in the last two seconds. */
 import path from 'node:path';
 import type { BoardModel } from '../board-model.ts';
-import { listDevices, readMemoryNumber } from '../kernel-files.ts';
+import { listDevices, readNumber } from '../kernel-files.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findVoltage(root: string, model: BoardModel): Promise<SourceLookup> {
@@ -15,8 +15,7 @@ export async function findVoltage(root: string, model: BoardModel): Promise<Sour
   return {
     intervalMs: 0,
     read: async () => {
-      // The driver polls the firmware in the background, and this file shows its last result.
-      const alarm = readMemoryNumber(alarmFile);
+      const alarm = await readNumber(alarmFile);
       if (alarm === null) return unknown();
       return alarm === 0 ? known(0, 'good') : known(1, 'low');
     },

@@ -606,13 +606,10 @@ describe('a poll', () => {
     await board.open();
     const { mock } = t.mock.method(fs, 'readFileSync');
     const { readings } = await board.poll();
-    for (const signal of ['heat', 'battery', 'mains', 'poe'] as const)
+    for (const signal of ['heat', 'voltage', 'battery', 'mains', 'poe'] as const)
       assert.equal(readings.get(signal)?.state, 'known', signal);
     const names = mock.calls.map((call) => path.basename(String(call.arguments[0])));
-    assert.deepEqual(
-      new Set(names),
-      new Set(['in0_lcrit_alarm', 'errors_count', 'options', 'operstate', 'memory']),
-    );
+    assert.deepEqual(new Set(names), new Set(['errors_count', 'options', 'operstate', 'memory']));
   });
 
   it('leaves threads for the journal when two sensors hang', async () => {
