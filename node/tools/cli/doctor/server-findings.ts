@@ -1,7 +1,7 @@
 /** Explains the state of the local server's process and ports, and of its broker. */
 
 import { formatHostPort } from '../../../client/session/connect-string.ts';
-import { hasAgentDevices } from '../../../common/config/keys/host-keys.ts';
+import { hasAgentDevices, needsFullAgent } from '../../../common/config/keys/host-keys.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import { boardCommand, settingRemedy, upgradeRemedy } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
@@ -65,13 +65,16 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
     const text = `the server runs ${running}, but this command is from ${installed}`;
     yield finding('warning', 'versions-differ', text, upgradeRemedy(config));
   }
-  if (hasAgentDevices(config) && isFullAgentRunning(config) === false) {
-    const [cause, remedy] =
-      unit !== undefined && isAgentUnitActive()
-        ? ['the full host agent starts only at the next restart of picket-host', 'restart']
-        : ['no host agent is running', 'enable --now'];
-    const text = `${cause}, so the UPS, supervisor or relays in zoo.cfg are unused`;
-    yield finding('warning', 'host-agent', text, `sudo systemctl ${remedy} picket-host`);
+  if (needsFullAgent(config) && isFullAgentRunning(config) === false) {
+    if (unit !== undefined && isAgentUnitActive()) {
+      const text =
+        'zoo.cfg needs the full host agent, which starts only at the next restart of picket-host';
+      yield finding('warning', 'host-agent', text, 'sudo systemctl restart picket-host');
+    } else if (hasAgentDevices(config)) {
+      const text =
+        'no host agent is running, so the UPS, supervisor or relays in zoo.cfg are unused';
+      yield finding('warning', 'host-agent', text, 'sudo systemctl enable --now picket-host');
+    }
   }
   const { own } = survey;
   const subject = sid === null ? 'the server' : `server ${sid}`;
