@@ -46,6 +46,10 @@ export function keepHeapSmall(
     setFlagsFromString('--scavenger-max-new-space-capacity-mb=8');
   // Waking other threads for a young generation of a few megabytes costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
+  // A background thread frees finished compilations only when no other is waiting. When a load
+  // begins, a hundred pile up, and malloc never returns their memory. Node.js 20 lacks the flag.
+  if (!process.versions.v8.startsWith('11.'))
+    setFlagsFromString('--no-maglev-destroy-on-background');
   let factor = setGrowthFactor(1);
   const poll = (): void => {
     growth.update(largeBytes(), () => getHeapStatistics().used_heap_size, process.availableMemory);

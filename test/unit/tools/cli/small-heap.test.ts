@@ -2,7 +2,8 @@
 import { equal, ok } from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
-import { cachedDataVersionTag, getHeapSpaceStatistics } from 'node:v8';
+import { cachedDataVersionTag, getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { compileFunction } from 'node:vm';
 import {
   isTestedV8,
   keepHeapMinimal,
@@ -53,4 +54,17 @@ test('the young generation grows under load, but only to its target', { skip }, 
   }
   ok(initialBytes < 8 * MIB, `${initialBytes} bytes before there was load`);
   ok(largestBytes >= 8 * MIB && largestBytes < 16 * MIB, `${largestBytes} bytes under load`);
+});
+
+test('finished compilations do not pile up when much code becomes hot', { skip }, () => {
+  keepHeapSmall()();
+  const body = 'if (point.x > n) n += point.y; else n -= point.x;'.repeat(40);
+  const functions = Array.from({ length: 200 }, (_, i) =>
+    compileFunction(`${body} return n + ${i};`, ['point', 'n']),
+  );
+  for (let call = 0; call < 1500; call += 1)
+    for (const run of functions) run({ x: call % 7, y: 1 }, call % 5);
+  // Together they take 150 MiB.
+  const peakBytes = getHeapStatistics().peak_malloced_memory;
+  ok(peakBytes < 75 * MIB, `${peakBytes} bytes`);
 });
