@@ -183,6 +183,8 @@ export class ChangeLog implements ChangeRecorder {
       this.age(this.firstRecent);
     }
     while (this.count === this.countMax || this.bytes + bytes > this.bytesMax) this.evict();
+    // The buffer's pages take no memory until they are written, so stay near its start.
+    if (this.bufferEnd > 2 * this.bytes) this.compact();
     if (this.bufferEnd + dataLength <= this.bytesMax) return;
     // Free a quarter, or a full buffer would be compacted for every change.
     while (this.bytes > 0.75 * this.bytesMax) this.evict();

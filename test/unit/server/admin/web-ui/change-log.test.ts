@@ -128,3 +128,16 @@ test('the history stays within its limits, and drops nothing that an older chang
     }
   }
 });
+
+test('small values use only the start of the buffer', () => {
+  const log = new ChangeLog(20, 200_000);
+  const { write } = setUp(log);
+  const valueAt = (i: number): string => String(i).padStart(100);
+  write(create('/a'), setData('/a', valueAt(0)));
+  for (let i = 1; i < 500; i += 1) {
+    write(setData('/a', valueAt(i)));
+    const [newest] = log.newestFirst();
+    assert.ok(newest !== undefined && newest.dataOffset < 5000, `after ${i} writes`);
+    assert.equal(String(log.oldData(newest)), valueAt(i - 1));
+  }
+});
