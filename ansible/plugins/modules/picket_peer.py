@@ -68,9 +68,11 @@ from ansible_collections.picket.cluster.plugins.module_utils.peer import (
     installation,
     package,
     places,
+    processes,
     system,
 )
 from ansible_collections.picket.cluster.plugins.module_utils.peer.board import Board
+from ansible_collections.picket.cluster.plugins.module_utils.setup import services
 
 STATES = ['checked', 'installed', 'started', 'restarted']
 
@@ -141,8 +143,12 @@ def leave_running(module: AnsibleModule, wanted: installation.Installation) -> d
     diff = [file.diff() for file in files] if module._diff else []
     for file in [] if module.check_mode else files:
         file.make()
-    return {'changed': bool(changed or unused or files), 'needs_restart': needs_restart,
-            'diff': diff}
+    # Relays change without a restart of the server, and some playbooks lack the role host.
+    restarts_host = not needs_restart and processes.is_host_outdated()
+    if restarts_host and not module.check_mode:
+        services.restart_if_running(places.HOST_UNIT)
+    return {'changed': bool(changed or unused or files or restarts_host),
+            'needs_restart': needs_restart, 'diff': diff}
 
 
 if __name__ == '__main__':

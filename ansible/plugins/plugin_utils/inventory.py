@@ -16,10 +16,12 @@ PAGES = ('off', 'local', 'read', 'write')
 DOMAINS = {'picket_site': 'site', 'picket_rack': 'rack', 'picket_supply': 'power',
            'picket_switch': 'switch'}
 REPAIR, VOTERS, ELIGIBLE = 'picket.repair', 'picket.voters', 'picket.voters.eligible'
+HOST_AGENT = 'picket.host.agent'
 # Keys that picket_settings must not have, and what to use instead.
 _REPLACED = {'picket.cluster.tls': 'picket.cluster.secure',
              'picket.cluster.secondKeyFile': 'picket.cluster.secure',
-             REPAIR: 'picket_repair', VOTERS: 'picket_voters', ELIGIBLE: 'picket_role'}
+             REPAIR: 'picket_repair', VOTERS: 'picket_voters', ELIGIBLE: 'picket_role',
+             HOST_AGENT: 'picket_host_agent'}
 HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
 _LOCALHOST = re.compile(r'(.*\.)?(localhost[46]?|ip6-localhost|ip6-loopback)(\..*)?', re.I)
 _WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')
@@ -35,6 +37,8 @@ class Board:
     ssh_address: Optional[str]
     domain: str
     power: str
+    # Empty if the variable is not set.
+    host_agent: str
     settings: dict
     checkout_config: Optional[str]
     # The report of picket_board_info; None for a board that --limit leaves out.
@@ -129,6 +133,8 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
     if address and (not is_address(address) or is_loopback(address)):
         raise Refusal(f'picket_address of {name} is {address}: it must be an IP address that the '
                       'other boards can reach.')
+    if (agent := text('picket_host_agent')) not in ('', 'auto', 'always'):
+        raise Refusal(f'picket_host_agent of {name} is {agent}: it must be auto or always.')
     for variable in DOMAINS:
         if re.search('[,=]', text(variable)):
             raise Refusal(f'{variable} of {name} is {text(variable)}: remove commas and = signs.')
@@ -146,6 +152,7 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
         ssh_address=ssh if is_address(ssh) and not is_loopback(ssh) else None,
         domain=','.join(f'{word}={text(each)}' for each, word in DOMAINS.items() if text(each)),
         power=text('picket_power'),
+        host_agent=agent,
         settings=settings,
         checkout_config=text('picket_checkout_config') or None,
         found=found,

@@ -1,4 +1,4 @@
-"""Decides on data repair and automatic voters, and adds their keys to a plan."""
+"""Decides on data repair, automatic voters and the host agent, and adds their keys to a plan."""
 from dataclasses import dataclass
 from typing import Any, Callable, Optional
 
@@ -6,7 +6,7 @@ from ..module_utils import zoo_cfg
 from ..module_utils.peer import credentials
 from . import board_plan
 from .cluster import Cluster, commonest
-from .inventory import ELIGIBLE, REPAIR, VOTERS, Board, switch_of
+from .inventory import ELIGIBLE, HOST_AGENT, REPAIR, VOTERS, Board, switch_of
 from .packages import order_of
 from .protection import settings_of
 from .protection_guards import version_after
@@ -14,6 +14,7 @@ from .refusal import Refusal
 
 FIRST_VERSION = '0.4.0'
 FIRST_STANDALONE_VERSION = '0.5.0'
+FIRST_SENSOR_LOOP_VERSION = '0.8.0'
 AUTOCREATE = 'db.autocreate'
 # Not `secure` and `reconfigure`, which must be able to provide what automatic voters need.
 _GOALS_THAT_SET_VOTERS = ('site', 'upgrade', 'restore')
@@ -73,6 +74,7 @@ class SelfCare:
             settings: Settings = dict(part['settings'])
             planned = {**board_plan.outside_block(cluster, board), **settings}
             settings[REPAIR] = 'true' if self._repairs(board, version, planned) else None
+            settings[HOST_AGENT] = 'auto' if self._has_auto_agent(board, version) else None
             settings[VOTERS] = None
             if self.voters:
                 self._check_voters(board, version, planned)
@@ -107,6 +109,13 @@ class SelfCare:
         models = [board] if board in self.cluster.veterans else witnesses
         return not models or any(zoo_cfg.is_true(settings_of(each), REPAIR) for each in models)
 
+    def _has_auto_agent(self, board: Board, version: Optional[str]) -> bool:
+        """An older version always runs the full agent, which does no harm, so it is not refused."""
+        models = [board] if board in self.cluster.veterans else self.cluster.witnesses
+        kept = commonest(settings_of(each).get(HOST_AGENT) or 'always' for each in models)
+        is_auto = (board.host_agent or kept or 'auto') == 'auto'
+        return is_auto and _is_supported(version, FIRST_SENSOR_LOOP_VERSION)
+
     def _check_voters(self, board: Board, version: Optional[str], planned: Settings) -> None:
         """Names everything that is missing at once."""
         secure = ' and run picket.cluster.secure' if self.cluster.witnesses else ''
@@ -132,7 +141,8 @@ def _voters_on(board: Board) -> int:
 
 
 def _is_off_anyway(key: str, planned: Settings) -> bool:
-    return key in (REPAIR, VOTERS) and planned.get(key) in (None, 'false', 'off')
+    is_off = planned.get(key) in (None, 'false', 'off', 'always')
+    return key in (REPAIR, VOTERS, HOST_AGENT) and is_off
 
 
 def _is_supported(version: Optional[str], first: str = FIRST_VERSION) -> bool:

@@ -1,4 +1,4 @@
-"""What the playbooks plan and refuse with data repair and automatic voters."""
+"""What the playbooks plan and refuse with data repair, automatic voters and the host agent."""
 import pathlib
 import tarfile
 import tempfile
@@ -14,7 +14,7 @@ from ansible_collections.picket.cluster.plugins.plugin_utils.refusal import Refu
 from test_plan import SIDS, fresh, member
 from test_reconfig import DIGEST, OFF, lines
 
-REPAIR, VOTERS = 'picket.repair', 'picket.voters'
+REPAIR, VOTERS, AGENT = 'picket.repair', 'picket.voters', 'picket.host.agent'
 TLS = {'picket.cluster.tls': 'require'}
 
 
@@ -106,6 +106,48 @@ class Repair(Boards):
         self.found['b3']['data_problem'] = 'bad checksum'
         self.refuses('b2 and b3 is not intact', 'reboot', may_pause=True)
         self.assertEqual(len(self.plan('backup')['turns']), 3)
+
+
+class HostAgent(Boards):
+    def test_only_a_new_ensemble_gets_auto_by_default(self):
+        for goal in ('site', 'upgrade'):
+            self.assertEqual(self.values(AGENT, goal, version='0.9.0'), [None] * 3)
+        self.hosts['b1']['picket_host_agent'] = 'auto'
+        self.assertEqual(self.values(AGENT, 'upgrade'), ['auto', None, None])
+        self.use(fresh, *SIDS)
+        self.hosts['b1']['picket_host_agent'] = 'always'
+        self.assertEqual(self.values(AGENT, 'site'), [None, 'auto', 'auto'])
+
+    def test_a_member_keeps_its_value_and_a_new_card_follows_the_majority(self):
+        self.use(member, *SIDS, 4)
+        self.configure(lines(*SIDS, 4))
+        self.found['b4'] = fresh(4)
+        for found in self.found.values():
+            found['version'] = '0.9.0'
+        self.found['b1']['settings'][AGENT] = 'auto'
+        self.assertEqual(self.values(AGENT, 'site'), ['auto', None, None, None])
+        self.found['b2']['settings'][AGENT] = 'auto'
+        self.assertEqual(self.values(AGENT, 'site'), ['auto', 'auto', None, 'auto'])
+
+    def test_a_line_outside_the_block_counts_until_the_variable_overrules_it(self):
+        for name, value in (('b1', 'auto'), ('b2', 'always')):
+            self.found[name]['settings'][AGENT] = self.found[name]['own_settings'][AGENT] = value
+        self.assertEqual(self.values(AGENT, 'upgrade'), ['auto', 'always', None])
+        self.hosts['b1']['picket_host_agent'] = 'always'
+        self.hosts['b2']['picket_host_agent'] = 'auto'
+        self.assertEqual(self.values(AGENT, 'upgrade'), [None, 'auto', None])
+
+    def test_a_rollback_removes_the_key_despite_the_variable(self):
+        pathlib.Path(self.dir, 'picket_0.7.0_arm64.deb').touch()
+        self.configure({AGENT: 'auto'})
+        self.hosts['b1']['picket_host_agent'] = 'auto'
+        self.assertEqual(self.values(AGENT, 'upgrade', version='0.7.0'), [None] * 3)
+
+    def test_mistakes_name_the_variable(self):
+        self.hosts['b2']['picket_host_agent'] = True
+        self.refuses('picket_host_agent of b2 is true: it must be auto or always', 'site')
+        self.hosts['b1']['picket_settings'] = {AGENT: 'auto'}
+        self.refuses('use picket_host_agent instead', 'site')
 
 
 class AutomaticVoters(Boards):

@@ -50,6 +50,17 @@ def servers() -> list:
     return [process for process in found if process is not None]
 
 
+def is_host_outdated() -> bool:
+    """Whether picket-host runs the sensor loop and zoo.cfg needs the full agent, or vice versa."""
+    state = system.unit_state(places.HOST_UNIT)
+    if state['ActiveState'] != 'active':
+        return False
+    runs_loop = any(word.endswith('/sensor-loop.sh') for word in _argv(int(state['MainPID'])))
+    # A version without the sensor loop lacks this command, and fails.
+    wants_loop = system.attempt(places.PROGRAM, 'sensor-plan', places.CONFIG).returncode == 0
+    return runs_loop != wants_loop
+
+
 def command_of(argv: list) -> Optional[tuple]:
     """(kind, zoo.cfg) where these are the arguments of a server."""
     program = os.path.basename(argv[0]) if argv else ''

@@ -1,5 +1,5 @@
 """Runs the service picket-host, with the programs and rights that its settings call for."""
-from ..peer import system
+from ..peer import processes, system
 from ..peer.places import HOST_UNIT, UNITS
 from . import packages, serial_line, services
 from .changes import Changes, settings_file
@@ -15,6 +15,8 @@ def set_up(changes: Changes, powers_off: bool, reads_gpio: bool, supervisor_port
     needs = {'polkitd': powers_off, 'gpiod': reads_gpio}
     packages.install(changes, *(name for name, is_needed in needs.items() if is_needed))
     _set_gpio_access(changes, reads_gpio)
+    if processes.is_host_outdated():
+        changes.make(f'restart {HOST_UNIT}', lambda: services.restart_if_running(HOST_UNIT))
     services.keep_running(changes, HOST_UNIT)
 
 

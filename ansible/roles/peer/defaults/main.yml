@@ -90,6 +90,7 @@ picket_give_up: false
 # picket_supply: left
 # picket_switch: upper
 # picket_power: supervisor,board=1
+# picket_host_agent: auto
 # picket_page: local
 # picket_isos_port: 2058
 # picket_settings: {maxClientCnxns: 200}
