@@ -11,6 +11,7 @@ const TOPIC = 'plug4';
 /** The common part of the devices: an output, and a broker connection or HTTP server. */
 abstract class NetworkDevice implements RelayDevice {
   readonly output = new TimedOutput();
+  host = '127.0.0.1';
   /** Serves HTTPS with this key and certificate. */
   tls: { readonly key: string; readonly cert: string } | undefined;
   /** Answers every HTTP request with this redirect. */
@@ -35,7 +36,7 @@ abstract class NetworkDevice implements RelayDevice {
   }
 
   get url(): string {
-    return this.broker ?? `${this.tls ? 'https' : 'http'}://127.0.0.1:${this.port}`;
+    return this.broker ?? `${this.tls ? 'https' : 'http'}://${this.host}:${this.port}`;
   }
 
   get topic(): string | undefined {
@@ -48,7 +49,7 @@ abstract class NetworkDevice implements RelayDevice {
       server.on('request', (request, response) => void this.serve(request, response));
       this.server = server;
       if (this.port === 0) [this.port = 0] = await claimPorts(1);
-      await new Promise<void>((resolve) => server.listen(this.port, '127.0.0.1', resolve));
+      await new Promise<void>((resolve) => server.listen(this.port, this.host, resolve));
       return;
     }
     // A persistent session, so that the broker delivers anything that it queued while the device

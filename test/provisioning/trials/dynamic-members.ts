@@ -6,6 +6,7 @@ import { after, test } from 'node:test';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { Load } from '../load.ts';
+import { assertAgent } from '../service.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
 const site = await Site.start({ boards: 5, provisioned: true });
@@ -44,6 +45,25 @@ test('a new ensemble gets a login that only root can read', async () => {
     '600:root\n640:root\n',
   );
   assert.ok(!(await board.sh('journalctl')).includes(login.slice(6, -1)));
+});
+
+test('a relay starts the full host agent without a restart of the servers', async () => {
+  const members = boards(1, 2, 3);
+  const readServerPids = () => site.runOnAll('systemctl show --property MainPID picket', members);
+  const pids = await readServerPids();
+  await assertAgent('loop', members);
+  // This playbook lacks the role `host`.
+  site.writeInventory([1, 2, 3], { 2: 'picket_power=tasmota,url=http://127.0.0.1:9' });
+  await site.play('upgrade');
+  await assertAgent('full', members);
+  // As after a run that was interrupted between the new file and the restart of picket-host.
+  site.writeInventory([1, 2, 3]);
+  await site.runOnAll('sed -i /^picket.power/d /etc/picket/zoo.cfg', boards(1, 2));
+  assert.equal((await site.play('upgrade', '--check')).changed, 3);
+  await assertAgent('full', members);
+  await site.play('upgrade');
+  await assertAgent('loop', members);
+  assert.deepEqual(await readServerPids(), pids);
 });
 
 test('three servers grow to five without a restart, although the run is interrupted', async (t) => {

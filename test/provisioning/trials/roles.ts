@@ -13,6 +13,7 @@ import { copyPackage } from '../rig/cached-package.ts';
 import type { Play, PlayResult } from '../rig/play.ts';
 import { Rig } from '../rig/rig.ts';
 import { createUsbPartition, PARTITION, USB_LINKS_SCRIPT } from '../rig/stick.ts';
+import { assertAgent } from '../service.ts';
 
 const TIMEOUT_MS = 120_000;
 const PASSWORD = "secret-of the 'peers' $ä\"";
@@ -176,6 +177,14 @@ test('the host role starts the agent with polkit, GPIO and a free serial port', 
   await pi.sh(`pkcheck --action-id org.freedesktop.login1.power-off --process ${host}`);
   assert.match(await pi.sh('cat /boot/firmware/cmdline.txt'), /^console=tty1 root/);
   assert.match(await pi.sh('cat /boot/firmware/config.txt'), /\[all\]\n.*\ndtoverlay=disable-bt/);
+});
+
+test('the host role restarts the service if zoo.cfg asks for the other agent', async () => {
+  await pi.sh('echo picket.host.agent=auto >>/etc/picket/zoo.cfg');
+  assert.equal((await assertSucceeds('-t host --check')).changed, 1);
+  await assertAgent('full', [pi]);
+  await assertSucceeds('-t host');
+  await assertAgent('loop', [pi]);
 });
 
 test('without a time server, one board synchronizes its clock with the other', async () => {

@@ -5,13 +5,16 @@ import { packageVersion } from '../../../node/tools/management/package-files.ts'
 import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
 import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
+import { assertAgent, LAST_WITHOUT_LOOP } from '../service.ts';
 import { Site } from '../site.ts';
+
+const AUTO_AGENT = ['-e', 'picket_host_agent=auto'];
 
 const site = await Site.start({ boards: 3 });
 after(() => site.rig.stop());
 
-async function install(playbook: string, version: string): Promise<void> {
-  await site.play(playbook, '-e', `picket_version=${version}`);
+async function install(playbook: string, version: string, ...args: string[]): Promise<void> {
+  await site.play(playbook, '-e', `picket_version=${version}`, ...args);
   for (const report of await site.reports()) assert.ok(report.version.includes(version));
 }
 
@@ -28,10 +31,16 @@ for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
     const summary = await Load.runWith(site, async (load) => {
       await install('upgrade', packageVersion());
       assert.deepEqual(load.unexpectedDisconnects, []);
+      if (release === LAST_WITHOUT_LOOP) {
+        await assertAgent('full', site.rig.boards);
+        await install('upgrade', packageVersion(), ...AUTO_AGENT);
+        await assertAgent('loop', site.rig.boards);
+      }
       if (hasTls) {
         await site.assertStage('require');
-        await install('upgrade', release.version);
+        await install('upgrade', release.version, ...AUTO_AGENT);
         await site.assertStage('require');
+        if (isBefore(release, '0.8.0')) await assertAgent('full', site.rig.boards);
         return;
       }
       await site.assertStage('off');

@@ -1,6 +1,7 @@
 /** The shortest real run of the collection: site.yml on three new boards. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { assertAgent } from '../service.ts';
 import { Site } from '../site.ts';
 
 const site = await Site.start({ boards: 3 });
@@ -11,7 +12,8 @@ test('site.yml sets up three boards that serve', async () => {
   await site.withClient(site.rig.board(1), (client) => client.create('/hello', 'world'));
   assert.ok((await site.tree()).has('/hello'));
   await site.assertStage('require');
-  await site.runOnAll('picket status | grep ^Healthy; systemctl is-active picket-host');
+  await site.runOnAll('picket status | grep ^Healthy');
+  await assertAgent('loop', site.rig.boards);
 });
 
 test('the new ensemble has daily backups, which a second run keeps', async () => {
