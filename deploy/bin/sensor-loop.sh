@@ -55,8 +55,15 @@ forward_power_failure() {
   done
 }
 
+# "systemctl kill" also signals each process that appears meanwhile, so grep must ignore the signal.
+on_power_failure() {
+  trap '' PWR
+  forward_power_failure
+  trap on_power_failure PWR
+}
+
 sleeper='' poller='' polls=0
-trap forward_power_failure PWR
+trap on_power_failure PWR
 trap 'exit 0' TERM INT
 trap 'kill $sleeper 2>/dev/null; rm -f "$readings" "$hardware"' EXIT
 trap '' HUP QUIT USR1 USR2

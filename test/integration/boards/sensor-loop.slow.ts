@@ -177,6 +177,9 @@ describe('a plain board', { skip }, () => {
   });
 
   it('forwards SIGPWR to the server, and never to another process', async () => {
+    // `systemctl kill` also signals the processes that appear meanwhile.
+    const grep = '#!/bin/sh\nkill -s PWR $$; exec /bin/grep "$@"\n';
+    fs.writeFileSync(path.join(programs.directory, 'grep'), grep, { mode: 0o755 });
     const [server, loop] = [await startServer(), await startLoop()];
     for (const signal of ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGPWR'])
       process.kill(loop.pid, signal);
