@@ -3,6 +3,8 @@
 # It records the output of vcgencmd, for which the server's sandbox has no device, and the hardware
 # description, and it forwards SIGPWR. The launcher passes it the output of "picket sensor-plan".
 set -u
+# Loading a locale adds to what sleep and timeout cost.
+export LC_ALL=C
 
 INTERVAL_SECONDS=10
 POLLS_PER_DESCRIPTION=360

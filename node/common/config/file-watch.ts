@@ -17,11 +17,13 @@ export function watchConfigFile(
   file: string,
   { timers, log }: { readonly timers: Timers; readonly log: Log },
   onChange: (config: PeerConfig) => void,
+  intervalMs = POLL_MS,
 ): Cancel {
   return watchFiles(
     () => [file],
     timers,
     () => reload(file, log, onChange),
+    intervalMs,
   );
 }
 

@@ -22,6 +22,7 @@ export interface SensorLoopListener {
 
 /** An older record is from a loop that was killed. */
 const AGE_MS_MAX = 2 * VCGENCMD_INTERVAL_MS;
+const UPTIME_STEP_MS = 10;
 const NOT_FOUND_CODE = '127';
 
 export function sensorLoopFiles(dataDir: string): Record<'readings' | 'hardware', RamFile> {
@@ -49,8 +50,7 @@ export class SensorLoopReader {
     if (!record.endsWith('\n')) return;
     const [uptime, ...lines] = record.split('\n');
     const ageMs = 1000 * (os.uptime() - Number(uptime));
-    // Some versions of Node.js round the uptime down.
-    if (!(ageMs > -1000 && ageMs < AGE_MS_MAX)) return;
+    if (!(ageMs >= 0 && ageMs < AGE_MS_MAX)) return;
     const description = readFirst(this.paths.hardware);
     if (description !== '' && description !== this.description) {
       this.description = description;
@@ -58,7 +58,7 @@ export class SensorLoopReader {
     }
     if (record === this.record) return;
     this.record = record;
-    this.dueAtMs = performance.now() + VCGENCMD_INTERVAL_MS - ageMs - 1000;
+    this.dueAtMs = performance.now() + VCGENCMD_INTERVAL_MS - ageMs - UPTIME_STEP_MS;
     this.listener.onReadings(await readFirmware(model, replay(lines)));
   }
 }

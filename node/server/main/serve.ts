@@ -45,6 +45,8 @@ import {
 const STOP_TIMEOUT_MS = 10_000;
 /** A journal flush that takes this long is considered hung. */
 const STALLED_MS = 60_000;
+/** A server reloads only the failure domains, which are not urgent. */
+const CONFIG_POLL_MS = 2000;
 const SHORT_RUN_MS = 3_600_000;
 
 /**
@@ -170,7 +172,12 @@ async function serveLocked(
   const { memberList } = runtime;
   const stopWatchingFile =
     memberList &&
-    watchConfigFile(config.file, { timers: systemClock, log }, (file) => memberList.reload(file));
+    watchConfigFile(
+      config.file,
+      { timers: systemClock, log },
+      (file) => memberList.reload(file),
+      CONFIG_POLL_MS,
+    );
   const stopWatchingUsers = parts.users.watch();
   history.start(() => mayWriteHistory(runtime));
 
