@@ -131,13 +131,18 @@ test('a relay restarts only picket-host, and doctor asks for that after a hand e
   const relay = 'picket.power.1=shelly,url=http://127.0.0.1:1';
   const { length } = systemOf(a).calls;
   // The fake systemd starts no agent.
-  await a.succeeds(`config set ${relay}`, /No restart is needed.*full host agent is not running/s);
+  await a.succeeds(
+    `config set ${relay}`,
+    /No restart is needed.*agent is not running.*every board/s,
+  );
   await a.succeeds('config unset picket.power.1');
   assert.deepEqual(systemOf(a).calls.slice(length), ['restart picket-host.service']);
   a.set(relay);
   const finding = /only at the next restart of picket-host.* sudo systemctl restart picket-host/;
   assert.match((await a.start('doctor').awaitExit(60_000)).output.replace(/\s+/g, ' '), finding);
   a.set('picket.power.1');
+  assert.doesNotMatch(await a.succeeds('config set picket.host.agent=always'), /Run there/);
+  assert.doesNotMatch(await a.succeeds('config set picket.host.agent=auto'), /differs/);
 });
 
 test('a refused restart changes nothing, and a board that is down is named', async () => {

@@ -171,6 +171,24 @@ function defineUpgradeTests(board: Board): void {
     await assertWorks('loop');
   });
 
+  it('is told by doctor how to start a picket-host that is stopped or masked', async () => {
+    for (const [change, text] of [
+      ['systemctl stop picket-host', /picket-host has stopped/],
+      [
+        'systemctl mask --now picket-host; picket config set picket.ups=ups@localhost --force',
+        /no host agent is running/,
+      ],
+    ] as const) {
+      await board.sh(change);
+      const [finding] = await readAgentFindings();
+      assert.match(finding?.text ?? '', text);
+      await board.shAsUser(finding?.remedy ?? '');
+      assert.deepEqual(await readAgentFindings(), []);
+    }
+    await board.sh('picket config unset picket.ups --force');
+    await assertWorks('loop');
+  });
+
   it('has the full agent after a rollback, and the loop after the next upgrade', async () => {
     await switchTo(LAST_WITHOUT_LOOP.version);
     await assertWorks('full');

@@ -90,8 +90,10 @@ export function checkKey(
   throw new CommandError(`${key}: other users can read a command line and zoo.cfg; ${remedy}`);
 }
 
-/** Whether the value suits this board alone, so that a joining board would not take it over. */
+/** Whether the value suits this board alone, so that the others need not follow. */
 export function isLocal(key: string, value: string | null): boolean {
+  // One board's request for the full agent is no reason to run it on the others.
+  if (key === 'picket.host.agent') return value !== 'auto';
   const text = value ?? '0.0.0.0';
   return key === 'clientPort' || adoptSharedKeys({ [key]: text }, NO_SETTINGS, '')[key] !== text;
 }

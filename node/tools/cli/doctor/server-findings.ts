@@ -12,10 +12,11 @@ import { probePort } from '../../../server/ensemble/probe-port.ts';
 import { softwareOf } from '../../../server/ensemble/query-server.ts';
 import { exitCodeTable } from '../../../server/runtime/exit-codes.ts';
 import { predictStart } from '../../../storage/offline/start-prediction.ts';
-import { isAgentUnitActive, isFullAgentRunning } from '../../management/board/host-agent.ts';
+import { isFullAgentRunning } from '../../management/board/host-agent.ts';
 import type { LocalServer, Unit } from '../../management/board/local-server.ts';
 import { wasNeverSetUp } from '../../management/board/new-card.ts';
 import { describeProcess, findServerOn } from '../../management/board/processes.ts';
+import { AGENT_UNIT, querySystemd } from '../../management/board/systemd.ts';
 import { listLocalPorts } from '../../management/checks/port-findings.ts';
 import { boardOf, type Survey, viewOf } from '../../management/members/survey.ts';
 import { packageVersion } from '../../management/package-files.ts';
@@ -65,17 +66,7 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
     const text = `the server runs ${running}, but this command is from ${installed}`;
     yield finding('warning', 'versions-differ', text, upgradeRemedy(config));
   }
-  if (needsFullAgent(config) && isFullAgentRunning(config) === false) {
-    if (unit !== undefined && isAgentUnitActive()) {
-      const text =
-        'zoo.cfg needs the full host agent, which starts only at the next restart of picket-host';
-      yield finding('warning', 'host-agent', text, 'sudo systemctl restart picket-host');
-    } else if (hasAgentDevices(config)) {
-      const text =
-        'no host agent is running, so the UPS, supervisor or relays in zoo.cfg are unused';
-      yield finding('warning', 'host-agent', text, 'sudo systemctl enable --now picket-host');
-    }
-  }
+  yield* agentFindings(local);
   const { own } = survey;
   const subject = sid === null ? 'the server' : `server ${sid}`;
   if (process?.state === 'T') {
@@ -104,6 +95,26 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
     const text = `${subject} is running, but ${symptom}`;
     if (tlsProblem === undefined) yield finding('error', 'not-responding', text, remedy);
     else yield finding('error', 'not-responding', `${subject}: ${tlsProblem}`);
+  }
+}
+
+function* agentFindings({ config, unit }: LocalServer): Findings {
+  if (isFullAgentRunning(config) !== false) return;
+  const query = (word: string): string => (unit ? querySystemd(word, AGENT_UNIT).text : '');
+  const [state, enablement] = [query('is-active'), query('is-enabled')];
+  const unmask = enablement === 'masked' ? 'sudo systemctl unmask picket-host && ' : '';
+  const start = `${unmask}sudo systemctl enable --now picket-host`;
+  if (state === 'active') {
+    const text =
+      'zoo.cfg needs the full host agent, which starts only at the next restart of picket-host';
+    if (needsFullAgent(config))
+      yield finding('warning', 'host-agent', text, 'sudo systemctl restart picket-host');
+  } else if (hasAgentDevices(config)) {
+    const text = 'no host agent is running, so the UPS, supervisor or relays in zoo.cfg are unused';
+    yield finding('warning', 'host-agent', text, start);
+  } else if (enablement === 'enabled' && /^(inactive|failed)$/.test(state)) {
+    const text = "picket-host has stopped, so the server gets no readings from a Pi's firmware";
+    yield finding('warning', 'host-agent', text, start);
   }
 }
 

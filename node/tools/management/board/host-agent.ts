@@ -2,8 +2,8 @@
 import { hostLockName } from '../../../../firmware-host/host/host-lock.ts';
 import { isAgentKey, needsFullAgent } from '../../../common/config/keys/host-keys.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { boardCommand } from '../../../common/config/remedies.ts';
 import { attempt, readOrEmpty } from '../../../common/formats/optional-files.ts';
-import { errorMessage } from '../../../core/system-error.ts';
 import { print, warn } from '../command/report.ts';
 import type { LocalBoard, Values } from './local-board.ts';
 import { AGENT_UNIT, querySystemd, systemctl } from './systemd.ts';
@@ -15,10 +15,6 @@ export function isFullAgentRunning({ dataDir }: PeerConfig): boolean | undefined
   return sockets === '' ? undefined : new RegExp(`@${name}\\b`).test(sockets);
 }
 
-export function isAgentUnitActive(): boolean {
-  return querySystemd('is-active', AGENT_UNIT).isOk;
-}
-
 /** Call it after `values` were written. The service chooses what to run only when it starts. */
 export async function adjustHostAgent(board: LocalBoard, values: Values): Promise<void> {
   const keys = Object.keys(values).filter(isAgentKey);
@@ -27,15 +23,17 @@ export async function adjustHostAgent(board: LocalBoard, values: Values): Promis
   const isNeeded = needsFullAgent(config);
   if (isNeeded === isFullAgentRunning(config)) return;
   try {
-    if (isAgentUnitActive()) await systemctl('restart', [AGENT_UNIT]);
+    if (querySystemd('is-active', AGENT_UNIT).isOk) await systemctl('restart', [AGENT_UNIT]);
     // Only a new setting overrides the owner's decision to stop the service.
     else if (isNeeded && keys.some((key) => values[key] !== null))
       await systemctl('enable', [AGENT_UNIT]);
     else return;
-  } catch (error) {
-    return warn(`picket-host did not start: ${errorMessage(error)}`);
+  } catch {
+    return warn(`picket-host did not start; run ${boardCommand(board, 'doctor')}`);
   }
   if (isFullAgentRunning(config)) print('The full host agent is running.');
   else if (!isNeeded) print('The sensor loop has replaced the full host agent.');
   else warn('the full host agent is not running; read journalctl -u picket-host');
+  if (config.power.size > 0 && config.host.agent === 'auto')
+    print('Set the relays on every board: a board without one in its zoo.cfg cannot be shut down.');
 }
