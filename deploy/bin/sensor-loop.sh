@@ -47,7 +47,7 @@ describe() {
   facts=$(timeout -s KILL 120 "$node" "$describer") && printf %s "$facts" >"$hardware"
 }
 
-# The lock may belong to a command, and after a crash, another process may have taken its owner's id.
+# A command may hold the lock, and after a crash, another process may have taken its owner's id.
 forward_power_failure() {
   read -r pid _ 2>/dev/null <"$lock" && grep -qszx server "/proc/$pid/cmdline" || return
   for descriptor in "/proc/$pid/fd"/*; do

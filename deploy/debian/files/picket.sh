@@ -16,7 +16,9 @@ if [ "$1 ${2-}" = 'host --watch' ]; then
   # Maps larger blocks singly, so that they are returned; that would slow a server.
   export MALLOC_MMAP_THRESHOLD_=32768
   # Without systemd's watchdog, only the full agent ends a hung server. It also reports any error.
-  [ -z "${WATCHDOG_USEC-}" ] || plan=$(shift 2 && exec "$node" "$main" sensor-plan "$@" 2>/dev/null) || plan=
+  if [ -n "${WATCHDOG_USEC-}" ]; then
+    plan=$(shift 2 && exec "$node" "$main" sensor-plan "$@" 2>/dev/null) || plan=
+  fi
 fi
 case $plan in
   /*) export PICKET_SENSOR_PLAN="$plan" && set -- /bin/sh "$home/bin/sensor-loop.sh" ;;

@@ -142,7 +142,7 @@ test('a relay restarts only picket-host, and doctor asks for that after a hand e
   assert.match((await a.start('doctor').awaitExit(60_000)).output.replace(/\s+/g, ' '), finding);
   a.set('picket.power.1');
   assert.doesNotMatch(await a.succeeds('config set picket.host.agent=always'), /Run there/);
-  assert.doesNotMatch(await a.succeeds('config set picket.host.agent=auto'), /differs/);
+  assert.doesNotMatch(await b.succeeds('config list'), /differs in .*picket\.host\.agent/);
 });
 
 test('a refused restart changes nothing, and a board that is down is named', async () => {

@@ -174,6 +174,7 @@ function defineUpgradeTests(board: Board): void {
   it('is told by doctor how to start a picket-host that is stopped or masked', async () => {
     for (const [change, text] of [
       ['systemctl stop picket-host', /picket-host has stopped/],
+      ['systemctl mask --now picket-host', /picket-host has stopped/],
       [
         'systemctl mask --now picket-host; picket config set picket.ups=ups@localhost --force',
         /no host agent is running/,

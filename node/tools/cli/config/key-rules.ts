@@ -93,7 +93,7 @@ export function checkKey(
 /** Whether the value suits this board alone, so that the others need not follow. */
 export function isLocal(key: string, value: string | null): boolean {
   // One board's request for the full agent is no reason to run it on the others.
-  if (key === 'picket.host.agent') return value !== 'auto';
+  if (key === 'picket.host.agent') return true;
   const text = value ?? '0.0.0.0';
   return key === 'clientPort' || adoptSharedKeys({ [key]: text }, NO_SETTINGS, '')[key] !== text;
 }

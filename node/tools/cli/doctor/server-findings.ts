@@ -112,7 +112,7 @@ function* agentFindings({ config, unit }: LocalServer): Findings {
   } else if (hasAgentDevices(config)) {
     const text = 'no host agent is running, so the UPS, supervisor or relays in zoo.cfg are unused';
     yield finding('warning', 'host-agent', text, start);
-  } else if (enablement === 'enabled' && /^(inactive|failed)$/.test(state)) {
+  } else if (/^(enabled|masked)$/.test(enablement) && /^(inactive|failed)$/.test(state)) {
     const text = "picket-host has stopped, so the server gets no readings from a Pi's firmware";
     yield finding('warning', 'host-agent', text, start);
   }
