@@ -1,4 +1,9 @@
-/** Reads sysfs and procfs. Devices are found by type or name, because their numbers vary. */
+/**
+ * Reads sysfs and procfs. Devices are found by type or name, because their numbers vary.
+ *
+ * The lab, also that of an earlier release, simulates sensors by redirecting `fs.openSync` and
+ * `fs.promises.readdir`, so open and list with these calls.
+ */
 import fs from 'node:fs';
 import path from 'node:path';
 
@@ -59,7 +64,12 @@ export function readText(file: string): Promise<string | null> {
 export function readMemoryFile(file: string): string | null {
   let text: string | null = null;
   try {
-    text = fs.readFileSync(file, 'utf8').trim();
+    const fd = fs.openSync(file, 'r');
+    try {
+      text = fs.readFileSync(fd, 'utf8').trim();
+    } finally {
+      fs.closeSync(fd);
+    }
   } catch {
     // The device has disappeared.
   }
@@ -81,14 +91,9 @@ function toInteger(text: string | null): number | null {
 }
 
 /** Lists a directory in natural order (`hwmon2` before `hwmon10`); empty if it does not exist. */
-export function listDirectory(directory: string): string[] {
-  try {
-    // Missing sensors are looked up again and again, and an exception is expensive.
-    const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
-    return names.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
-  } catch {
-    return [];
-  }
+export async function listDirectory(directory: string): Promise<string[]> {
+  const names = await fs.promises.readdir(directory).catch(() => []);
+  return names.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
 }
 
 /** Pads numbers so that they sort correctly. `localeCompare` would load 3 MB of locale data. */
@@ -99,7 +104,7 @@ function sortKey(name: string): string {
 /** Lists the devices that report their kind in `kindFile`, in numeric order. */
 export async function listDevices(directory: string, kindFile: string): Promise<Device[]> {
   const devices: Device[] = [];
-  for (const name of listDirectory(directory)) {
+  for (const name of await listDirectory(directory)) {
     const kind = await readText(path.join(directory, name, kindFile));
     if (kind !== null && kind !== '') devices.push({ directory: path.join(directory, name), kind });
   }

@@ -106,7 +106,7 @@ function selectZones(all: readonly Zone[]): Zone[] {
 /** An `active` or `hot` trip counts only if it slows the processor: most start a fan or nothing. */
 async function readZone({ directory, kind: zone }: Device): Promise<Zone> {
   const read = (name: string) => readText(path.join(directory, name));
-  const names = listDirectory(directory);
+  const names = await listDirectory(directory);
   const throttlingIds = new Set<string | null>();
   for (const name of names.filter((it) => /^cdev\d+$/.test(it))) {
     if (PROCESSOR_COOLER.test((await read(`${name}/type`)) ?? ''))

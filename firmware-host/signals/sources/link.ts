@@ -9,7 +9,7 @@ const HAS_LINK = / (?:up|unknown)$/;
 
 export async function findLink(root: string): Promise<SourceLookup> {
   const directory = path.join(root, 'sys/class/net');
-  const names = listDirectory(directory);
+  const names = await listDirectory(directory);
   const interfaces = names.filter((name) => fs.existsSync(path.join(directory, name, 'device')));
   if (interfaces.length === 0) return unsupported('no physical network interface is visible');
   return {

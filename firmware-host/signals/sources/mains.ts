@@ -16,7 +16,7 @@ export async function findMains(root: string): Promise<SourceLookup> {
   const { battery, chargers } = await findPowerSupplies(root);
   if (battery === undefined) return NO_UPS;
   const status = path.join(battery, 'status');
-  if (chargers.length === 0 && !listDirectory(battery).includes('status')) {
+  if (chargers.length === 0 && !(await listDirectory(battery)).includes('status')) {
     return unsupported('the UPS does not report whether it runs on battery');
   }
   return {

@@ -604,12 +604,17 @@ describe('a poll', () => {
     const board = new Fixture('pi4');
     board.tree.putAll({ ...UPS, ...POE_HAT, ...PRESSURE });
     await board.open();
-    const { mock } = t.mock.method(fs, 'readFileSync');
+    const opens = t.mock.method(fs, 'openSync').mock;
+    const { readFileSync } = fs;
+    const names = new Set<string>();
+    t.mock.method(fs, 'readFileSync', (fd: number) => {
+      names.add(path.basename(String(opens.calls.at(-1)?.arguments[0])));
+      return readFileSync(fd, 'utf8');
+    });
     const { readings } = await board.poll();
     for (const signal of ['heat', 'voltage', 'battery', 'mains', 'poe'] as const)
       assert.equal(readings.get(signal)?.state, 'known', signal);
-    const names = mock.calls.map((call) => path.basename(String(call.arguments[0])));
-    assert.deepEqual(new Set(names), new Set(['errors_count', 'options', 'operstate', 'memory']));
+    assert.deepEqual(names, new Set(['errors_count', 'options', 'operstate', 'memory']));
   });
 
   it('leaves threads for the journal when two sensors hang', async () => {

@@ -6,11 +6,11 @@ import { test } from 'node:test';
 import { listDirectory } from '../../../../firmware-host/signals/kernel-files.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 
-test('names are sorted numerically, and a missing directory is empty', () => {
+test('names are sorted numerically, and a missing directory is empty', async () => {
   const directory = tempDir();
   const names = ['BAT0', 'hwmon2', 'hwmon10', 'hwmon10a2', 'hwmon10a11', 'rpi-poe'];
   for (const name of names.toReversed()) fs.writeFileSync(path.join(directory, name), '');
-  deepEqual(listDirectory(directory), names);
+  deepEqual(await listDirectory(directory), names);
   fs.rmSync(directory, { recursive: true });
-  deepEqual(listDirectory(directory), []);
+  deepEqual(await listDirectory(directory), []);
 });
