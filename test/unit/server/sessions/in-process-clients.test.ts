@@ -10,10 +10,11 @@ import {
   InProcessClients,
 } from '../../../../node/server/sessions/in-process-clients.ts';
 import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
-import { runIterations } from '../../../helpers/system/processes.ts';
+import { runIterations, until } from '../../../helpers/system/processes.ts';
 
 const IDLE_MS = 5 * 60_000;
 const MAX = 4;
+const WAIT_MS = 10_000;
 
 /** A port that accepts every connection and never responds. */
 class UnresponsivePort {
@@ -102,7 +103,7 @@ test('a client connects from the address that it acts for', async () => {
   pool.clientFor(identityAt('10.0.0.7'));
   pool.clientFor(identityAt('::ffff:10.0.0.8'));
   pool.clientFor(identityAt('fe80::1'));
-  await runIterations();
+  await until('three connections', WAIT_MS, () => port.open === 3);
   assert.deepEqual(port.from, ['10.0.0.7', '10.0.0.8', 'fe80::1']);
 });
 
@@ -175,8 +176,7 @@ test('a connection that the port would refuse is refused immediately, with the r
 test('close leaves no connections or timers, and refuses new clients', async () => {
   const client = pool.clientFor(identityAt('10.0.0.7'));
   const request = client.exists('/');
-  await runIterations();
-  assert.equal(port.open, 1);
+  await until('the connection', WAIT_MS, () => port.open === 1);
   await Promise.all([assert.rejects(request, { name: 'ConnectionLoss' }), pool.close()]);
   await runIterations();
   assert.equal(port.open, 0);
