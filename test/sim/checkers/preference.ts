@@ -97,6 +97,8 @@ export class Preference implements Checker {
   /** Call once the healed ensemble has converged. */
   async awaitLeader(run: (endMs: number, isDone: () => boolean) => Promise<void>): Promise<void> {
     const { ensemble, plan } = this.scene;
+    // Late packets can keep breaking links, and a successor needs `SERVED_MS` on one link.
+    ensemble.network.settings = { ...plan, lateOneIn: 0 };
     const { homeSids, outdatedSid } = this.setup;
     const voters = homeSids.filter((sid) => sid <= plan.participants && sid !== outdatedSid);
     const isSettled = (): boolean => {
