@@ -75,6 +75,8 @@ export interface RunResult {
 
 /** Time allowed after healing, for elections, snapshots and sessions. */
 const SETTLE_TICKS = 60;
+/** Time skips no further than this before all promises have settled, or a start would stall. */
+const LULL_MS = 1000;
 /** Enough for an MQTT subscriber to read a full replay buffer at one event per page. */
 const CATCH_UP_MS = 600_000;
 
@@ -279,10 +281,15 @@ class Run {
 
   private async runUntil(endMs: number, isDone: () => boolean): Promise<void> {
     const { time } = this.ensemble;
-    while (!isDone() && time.runNext(endMs)) {
-      // The product's start and stop use promises; let them settle. The library has long chains of
-      // them, and a tick runs only after all of those.
-      await (this.applications && new Promise((resolve) => process.nextTick(resolve)));
+    const settlePromises = () => new Promise((resolve) => process.nextTick(resolve));
+    while (!isDone()) {
+      if (!time.runNext(Math.min(endMs, time.nowMs + LULL_MS))) {
+        await settlePromises();
+        if (!time.runNext(endMs)) return;
+      }
+      // The product's start and stop use promises, which advance by a step with each event. The
+      // library has long chains of them.
+      await (this.applications && settlePromises());
       for (const checker of this.stepCheckers) checker.afterEvent?.();
     }
   }
