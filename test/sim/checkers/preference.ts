@@ -101,10 +101,13 @@ export class Preference implements Checker {
     ensemble.network.settings = { ...plan, lateOneIn: 0 };
     const { homeSids, outdatedSid } = this.setup;
     const voters = homeSids.filter((sid) => sid <= plan.participants && sid !== outdatedSid);
+    // Damage that a server has found outlasts the faults, and a damaged voter is no successor.
+    const isDamaged = (sid: number): boolean =>
+      ensemble.board(sid).peer?.dataStatus.state === 'damaged';
     const isSettled = (): boolean => {
       const sid = ensemble.leader?.sid;
       if (sid === undefined || this.leavingSids.has(sid)) return false;
-      return voters.length === 0 || homeSids.includes(sid) || sid === outdatedSid;
+      return voters.every(isDamaged) || homeSids.includes(sid) || sid === outdatedSid;
     };
     const startMs = ensemble.time.nowMs;
     await run(startMs + DEADLINE_MS, isSettled);
@@ -120,8 +123,8 @@ export class Preference implements Checker {
     if (!isSettled())
       throw new Violation(RULE, `after ${waitedMs} ms, board ${ensemble.leader?.sid} leads`);
     const { leader } = ensemble;
-    // Damage that a server has found outlasts the faults, and causes a transfer a little later.
-    if (leader?.peer?.dataStatus.state === 'damaged') return;
+    // The damage, or its repair, causes a transfer a little later.
+    if (leader && [leader.sid, ...voters].some(isDamaged)) return;
     await run(ensemble.time.nowMs + 1.5 * SERVED_MS, () => ensemble.leader !== leader);
     if (ensemble.leader !== leader)
       throw new Violation(RULE, `board ${leader?.sid} stops leading without a fault`);
