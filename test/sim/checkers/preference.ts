@@ -51,6 +51,8 @@ export class Preference implements Checker {
   private readonly transferredAtMs = new Map<number, number>();
   /** Boards that may be waiting: they handed over, were degraded, or stalled as the leader. */
   private readonly excusedSids = new Set<number>();
+  /** Boards that have found damage. It outlasts the faults, and `RECOVERY_MS` begins at its end. */
+  private readonly damagedSids = new Set<number>();
   /** Leaders whose last transfer into the domain has not succeeded. */
   private readonly failedSids = new Set<number>();
   /** Leaders that have begun a transfer. One that a fault began may outlast the faults. */
@@ -77,6 +79,7 @@ export class Preference implements Checker {
     if (input.type === 'message' && input.message.type === 'succeed')
       witness.hasSeenTransfer = true;
     if (input.type === 'boardDegraded') this.excusedSids.add(sid);
+    if (peer?.dataStatus.state === 'damaged') this.damagedSids.add(sid);
     if (input.type === 'transferLeadership' && input.cause === 'preference')
       this.checkTransfer(board, outputs);
     for (const output of outputs) {
@@ -99,11 +102,12 @@ export class Preference implements Checker {
     const { ensemble, plan } = this.scene;
     // Late packets can keep breaking links, and a successor needs `SERVED_MS` on one link.
     ensemble.network.settings = { ...plan, lateOneIn: 0 };
+    // A flush that began during a stall takes until the stall's planned end.
+    const stalls = plan.faults.filter(({ kind }) => kind === 'stall');
+    await run(Math.max(...stalls.map(({ atMs, forMs }) => atMs + forMs)), () => false);
     const { homeSids, outdatedSid } = this.setup;
     const voters = homeSids.filter((sid) => sid <= plan.participants && sid !== outdatedSid);
-    // Damage that a server has found outlasts the faults, and a damaged voter is no successor.
-    const isDamaged = (sid: number): boolean =>
-      ensemble.board(sid).peer?.dataStatus.state === 'damaged';
+    const isDamaged = (sid: number): boolean => this.damagedSids.has(sid);
     const isSettled = (): boolean => {
       const sid = ensemble.leader?.sid;
       if (sid === undefined || this.leavingSids.has(sid)) return false;
@@ -113,7 +117,7 @@ export class Preference implements Checker {
     await run(startMs + DEADLINE_MS, isSettled);
     const waitMs = Math.max(
       this.failedSids.size > 0 ? RECOVERY_MS : 0,
-      Math.min(...voters.map((sid) => this.longestWaitMs(sid))),
+      Math.min(...voters.map((sid) => (isDamaged(sid) ? Infinity : this.longestWaitMs(sid)))),
     );
     if (!isSettled() && voters.length > 0) {
       if (waitMs > RECOVERY_MS) return;
@@ -123,7 +127,7 @@ export class Preference implements Checker {
     if (!isSettled())
       throw new Violation(RULE, `after ${waitedMs} ms, board ${ensemble.leader?.sid} leads`);
     const { leader } = ensemble;
-    // The damage, or its repair, causes a transfer a little later.
+    // Damage causes a transfer a little later, and so may its end.
     if (leader && [leader.sid, ...voters].some(isDamaged)) return;
     await run(ensemble.time.nowMs + 1.5 * SERVED_MS, () => ensemble.leader !== leader);
     if (ensemble.leader !== leader)
