@@ -1,5 +1,6 @@
 /** A board without systemd for `picket init`, `invite`, `join` and `leave`, on loopback. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type Client, connect } from '../../../node/client/library/index.ts';
@@ -155,6 +156,15 @@ export async function form(first: SetupBoard, ...others: SetupBoard[]) {
     await invitation.program.waitFor(/has joined/);
   }
   return invitation;
+}
+
+/** The commands of an unattended setup with a new secret, in a file outside the boards' cards. */
+export async function planUnattended(boards: number) {
+  const [file, secret] = [path.join(tempDir(), 'secret'), randomBytes(16).toString('hex')];
+  fs.writeFileSync(file, `${secret}\n`);
+  const [port, flags] = [await claimPorts(1), `--unattended --secret-file ${file}`];
+  const init = `init ${flags} --boards ${boards} --port ${port}`;
+  return { file, secret, port, init, join: `join 127.0.0.1:${port} ${flags}` };
 }
 
 /** Waits until the output of `picket status`, as one line, matches, and returns it. */

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
 import { killedAt } from '../../helpers/commands/recover-command.ts';
-import { form, type SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import {
+  form,
+  planUnattended,
+  type SetupBoard,
+  threeBoards,
+} from '../../helpers/commands/setup-board.ts';
 import { killAll } from '../../helpers/system/processes.ts';
 
 afterEach(killAll);
@@ -74,6 +79,45 @@ test('invite', async (t) => {
       assert.match(a.read(), new RegExp(`^server.\\d+=${b.address}:participant`, 'm'));
       await b.succeeds('leave');
       return exit?.code !== 0;
+    }),
+  );
+});
+
+test('init --unattended, which then never opens its invitation again', async (t) => {
+  const [a, b] = await threeBoards();
+  const { init, join } = await planUnattended(2);
+  t.diagnostic(
+    await atEachStep(20, async (step) => {
+      for (const board of [a, b]) board.flash();
+      const joined = b.succeeds(join, /Voters: servers 1 and \d+\./);
+      const isKilled = await kill(a, init, step);
+      await Promise.all([a.succeeds(init), joined]);
+      await a.write('/new');
+      await b.assertHas('/new');
+      await a.succeeds(init, /^This board is a member .* changed\.\n$/);
+      await killAll();
+      return isKilled;
+    }),
+  );
+});
+
+test('join --unattended, whose invitation ends meanwhile', async (t) => {
+  const [a, b] = await threeBoards();
+  const { file, port, join } = await planUnattended(2);
+  await a.succeeds('init --no-invite');
+  const invite = () => a.start(`invite --secret-file ${file} --port ${port}`);
+  t.diagnostic(
+    await atEachStep(28, async (step) => {
+      b.flash();
+      const invitation = invite();
+      const isKilled = await kill(b, join, step);
+      if (/^server\./m.test(b.read())) await invitation.stop('SIGINT');
+      await b.succeeds(join);
+      await invitation.stop('SIGINT');
+      assert.match(b.read(), new RegExp(`^server.\\d+=${b.address}:participant`, 'm'));
+      assert.ok(!fs.existsSync(b.path('unfinished-setup')));
+      await b.succeeds('leave');
+      return isKilled;
     }),
   );
 });

@@ -119,7 +119,7 @@ export async function makeOffer(
     const remedy = `To set it aside, ${leaveRemedy(request.file)}. Then join again`;
     throw new CommandError('the joining board has data already', ExitCode.conflict, remedy);
   }
-  await checkName(request, members);
+  await checkName(request, members.servers);
   const onlineSids = view.boards.filter(({ role }) => isServingRole(role)).map(({ sid }) => sid);
   const used = Array.from(readConfigText(board.file).matchAll(USED_ID), ([, sid]) => Number(sid));
   const sid = chooseId(request, members, onlineSids, used);
@@ -139,9 +139,9 @@ export async function makeOffer(
   };
 }
 
-async function checkName(
+export async function checkName(
   { server: { host }, addresses }: Request,
-  { servers }: Membership,
+  servers: readonly ServerSpec[],
 ): Promise<void> {
   const isOnLoopback = servers.every((it) => isLoopbackHost(it.host));
   if (isOnLoopback !== isLoopbackHost(host)) {

@@ -4,7 +4,12 @@ import process from 'node:process';
 import { findUrlMistake } from '../../../common/config/keys/key-formats.ts';
 import { readConfigText } from '../../../common/config/load-config.ts';
 import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
-import { checkUserName, generatePassword, readUsers } from '../../management/board/board-users.ts';
+import {
+  checkUserName,
+  generatePassword,
+  jaasFileOf,
+  readUsers,
+} from '../../management/board/board-users.ts';
 import type { LocalBoard } from '../../management/board/local-board.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
@@ -18,6 +23,7 @@ export interface ChoiceOptions {
   readonly mqttCaFile?: string;
   readonly webUi?: string;
   readonly requireLogin?: string | true;
+  readonly unattended?: boolean;
 }
 
 export interface Choices extends FilePlan {
@@ -41,7 +47,8 @@ export async function readChoices(board: LocalBoard, options: ChoiceOptions): Pr
     throw new CommandError(
       `--mqtt-ca-file: ${mqttCaFile} must be a PEM file of up to 32 KiB with the CA's certificate`,
     );
-  const { users, lines = [] } = requireLogin === undefined ? {} : planUsers(board, requireLogin);
+  const { users, lines = [] } =
+    requireLogin === undefined ? {} : planUsers(board, requireLogin, options);
   const brokerPassword = await readBrokerPassword(board, options);
   const plan = planFiles(board, { users, brokerPassword, brokerCa }, config.sasl.serverSection);
   const hasX509 = config.logins.requiredSchemes.includes('x509');
@@ -72,6 +79,7 @@ export async function readChoices(board: LocalBoard, options: ChoiceOptions): Pr
 function planUsers(
   board: LocalBoard,
   option: string | true,
+  { unattended }: ChoiceOptions,
 ): { users?: [string, string][]; lines?: string[] } {
   const existing = readUsers(board);
   const users = [...existing];
@@ -82,24 +90,27 @@ function planUsers(
   const user = option === true ? FIRST_USER : option;
   checkUserName(user);
   const password = generatePassword();
-  const lines = [
-    'Logins are required. This password is shown only once:',
-    `  user      ${user}`,
-    `  password  ${password}`,
-  ];
+  // The output of an unattended command goes into a log.
+  const lines = unattended
+    ? [`Logins are required. The password of ${user} is in ${jaasFileOf(board)}.`]
+    : [
+        'Logins are required. This password is shown only once:',
+        `  user      ${user}`,
+        `  password  ${password}`,
+      ];
   return { users: [[user, password], ...users], lines };
 }
 
 async function readBrokerPassword(
   { config }: LocalBoard,
-  { mqttUsername, mqttPasswordFile }: ChoiceOptions,
+  { mqttUsername, mqttPasswordFile, unattended }: ChoiceOptions,
 ): Promise<string | undefined> {
   const option = '--mqtt-password-file';
   const user = mqttUsername ?? config.mqtt?.username;
   if (mqttPasswordFile === undefined) {
     const isKnown = user === config.mqtt?.username && config.mqtt?.passwordFile !== undefined;
     if (mqttUsername === undefined || isKnown) return undefined;
-    if (!process.stdin.isTTY)
+    if (unattended || !process.stdin.isTTY)
       throw new CommandError(`--mqtt-username needs ${option} FILE, or - for standard input`);
   }
   if (user === undefined) throw new CommandError(`${option} needs --mqtt-username`);

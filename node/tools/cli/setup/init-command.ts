@@ -6,6 +6,7 @@ import { readTextIfExists } from '../../../common/config/text-file.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import { isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
 import { storedInForce } from '../../../core/zab/membership/configurations.ts';
+import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import { NEWCOMER_REMEDY } from '../../../server/runtime/data-advice.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { predictStart, readLocalState } from '../../../storage/offline/start-prediction.ts';
@@ -30,9 +31,12 @@ import {
   summarize,
 } from '../../management/members/ensemble-state.ts';
 import { turnOnBackups } from './daily-backups.ts';
-import { type ChoiceOptions, readChoices } from './init-choices.ts';
+import { awaitBlankBoards } from './founding.ts';
+import { type ChoiceOptions, type Choices, readChoices } from './init-choices.ts';
+import { readChosenSecret } from './invitation-argument.ts';
 import { type InviteOptions, invite } from './invite-command.ts';
 import { checkDomainOption, requireLiteralValues, runSetup } from './setup-run.ts';
+import { keepTrying, runUnattended } from './unattended.ts';
 
 export interface InitOptions extends InviteOptions, ChoiceOptions {
   readonly address?: string;
@@ -40,37 +44,75 @@ export interface InitOptions extends InviteOptions, ChoiceOptions {
   /** In milliseconds. */
   readonly wait: number;
   readonly invite: boolean;
+  readonly boards?: number;
 }
+
+type Plan = Omit<Installation, 'files'>;
 
 const NEW_ENSEMBLE_NOTE = `This is a new, empty ensemble; ${NEWCOMER_REMEDY}.`;
 const RESET_REMEDY = 'To start over, first run';
 
 export function runInit(options: InitOptions): Promise<number> {
+  if (options.unattended) return runInitUnattended(options);
   return runSetup('init', options.config, async (board) => {
+    if (options.boards !== undefined) throw new CommandError('--boards needs --unattended');
     checkDomainOption(options.domain);
     requireLiteralValues(board);
-    const planned = await planInstallation(board, options);
-    const { values, files, lines } = await readChoices(board, options);
-    const installation = { ...planned, values: { ...planned.values, ...values }, files };
-    const edit = await board.prepare(installation);
-    warnAboutLeftovers(board);
-    const hasNewFiles = [...files].some(([file, text]) => readTextIfExists(file) !== text);
-    if (hasNewFiles || edit.addedLines.length + edit.removedKeys.length > 0)
-      await stopServer(board);
-    // Before it is stored, so that an interruption cannot leave a password that nobody knows.
-    if (lines.length > 0) print(...lines);
-    if (!isRunning(board)) board.install(installation, edit);
-    await startServer(board);
-    await awaitOwnServer(board, options.wait);
-    print(
-      `Serving as server ${installation.sid}.`,
-      ...(await summarize(board, await accessEnsemble(board))),
-    );
-    await turnOnBackups(board);
-    const notes = installation.isFounder ? [NEW_ENSEMBLE_NOTE] : [];
-    if (options.invite) await invite(board, options, notes);
+    const { secretFile } = options;
+    const secret = secretFile === undefined ? undefined : readChosenSecret(secretFile);
+    const plan = await planInstallation(board, options);
+    await install(board, plan, await readChoices(board, options));
+    await serve(board, options.wait);
+    const notes = plan.isFounder ? [NEW_ENSEMBLE_NOTE] : [];
+    if (options.invite) await invite(board, options, { secret, notes });
     else for (const note of notes) print(note);
   });
+}
+
+function runInitUnattended(options: InitOptions): Promise<number> {
+  const { secretFile, boards } = options;
+  return runUnattended('init', options.config, async (board) => {
+    if (secretFile === undefined || boards === undefined || !options.invite)
+      throw new CommandError(
+        '--unattended needs --secret-file FILE and --boards COUNT, and excludes --no-invite',
+      );
+    checkDomainOption(options.domain);
+    requireLiteralValues(board);
+    const secret = readChosenSecret(secretFile);
+    const isResumed = board.isUnfinished;
+    if (!isResumed) {
+      const choices = await readChoices(board, options);
+      const deadlineMs = performance.now() + options.for;
+      const address = await keepTrying(board, deadlineMs, () => chooseAddress(options.address));
+      await awaitBlankBoards(board, { address, port: options.port, secret, boards, deadlineMs });
+      await install(board, await planInstallation(board, options, address), choices);
+    }
+    // After a power cut, the quorum may need a board that is still off.
+    await serve(board, Math.max(options.wait, isResumed ? options.for : 0));
+    await invite(board, options, { secret, boards });
+  });
+}
+
+async function install(board: LocalBoard, plan: Plan, choices: Choices): Promise<void> {
+  const { values, files, lines } = choices;
+  const installation = { ...plan, values: { ...plan.values, ...values }, files };
+  const edit = await board.prepare(installation);
+  warnAboutLeftovers(board);
+  const hasNewFiles = [...files].some(([file, text]) => readTextIfExists(file) !== text);
+  if (hasNewFiles || edit.addedLines.length + edit.removedKeys.length > 0) await stopServer(board);
+  // Before it is stored, so that an interruption cannot leave a password that nobody knows.
+  if (lines.length > 0) print(...lines);
+  if (!isRunning(board)) board.install(installation, edit);
+}
+
+async function serve(board: LocalBoard, waitMs: number): Promise<void> {
+  await startServer(board);
+  await awaitOwnServer(board, waitMs);
+  print(
+    `Serving as server ${board.config.sid}.`,
+    ...(await summarize(board, await accessEnsemble(board))),
+  );
+  await turnOnBackups(board);
 }
 
 /** `apt purge` deletes zoo.cfg, but not the secrets. They may also be there on purpose. */
@@ -90,7 +132,8 @@ function warnAboutLeftovers(board: LocalBoard): void {
 async function planInstallation(
   board: LocalBoard,
   options: InitOptions,
-): Promise<Omit<Installation, 'files'>> {
+  chosen?: ServerSpec,
+): Promise<Plan> {
   const { config, settings } = board.read();
   const { sid, servers, clientPort, clientPortAddress } = config;
   const state = readLocalState(config);
@@ -113,7 +156,7 @@ async function planInstallation(
   if (clientPort === 0 && config.secureClientPort === 0)
     throw new CommandError(`${board.file} has no valid client port; set clientPort=2181`);
   const address = withClientAddress(
-    await chooseAddress(options.address),
+    chosen ?? (await chooseAddress(options.address)),
     clientPort,
     clientPortAddress,
   );
@@ -151,6 +194,7 @@ async function planInstallation(
     superLogin,
     isFounder:
       !state.hasVote && !state.hasTransactions && (!board.hasData || state.hasBootstrapMarker),
+    isUnattended: options.unattended === true,
   };
 }
 

@@ -1,14 +1,19 @@
-/** Reads the invitation of `picket join`. No error repeats it, because it holds the secret. */
+/** Reads the invitation of `picket join`, and secret files. No error repeats a secret. */
 import fs from 'node:fs';
 import process from 'node:process';
 import { type HostPort, parseConnectString } from '../../../client/session/connect-string.ts';
 import { decodeText, readTextFile } from '../../../common/config/text-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
+import { errorMessage } from '../../../core/system-error.ts';
 import { CommandError } from '../../management/command/command-error.ts';
+import { warn } from '../../management/command/report.ts';
 import { SECRET_DIGITS } from './invitation.ts';
 import { INVITATION_PORT } from './limits.ts';
 
 const REMEDY = 'copy it from the output of picket init or picket invite';
+const GENERATOR = `openssl rand -hex ${SECRET_DIGITS / 2}`;
+/** Fewer than one in ten million random secrets has fewer. */
+const DISTINCT_DIGITS_MIN = 8;
 const DIGITS = `[0-9a-f]{${SECRET_DIGITS}}`;
 const SECRET = new RegExp(DIGITS, 'i');
 const INPUT_BYTES_MAX = 4096;
@@ -23,17 +28,39 @@ export async function readInvitation(
   // A secret in the place of the host must not go to a name server.
   if (inviter === undefined || other !== undefined || SECRET.test(host))
     throw new CommandError(`the invitation must be HOST/SECRET or HOST:PORT/SECRET; ${REMEDY}`);
-  if (file !== undefined && (inline !== '' || (SECRET.test(file) && !fs.existsSync(file))))
+  if (file === undefined) return { inviter, secret: parseSecret(inline || (await readLine())) };
+  if (inline !== '')
     throw new CommandError(
       '--secret-file: give the name of a file, and the invitation without /SECRET',
     );
-  const given =
-    inline || (file === undefined ? await readLine() : readTextFile(file, INPUT_BYTES_MAX).text);
+  return { inviter, secret: readSecretFile(file) };
+}
+
+/** For `init` and `invite`. */
+export function readChosenSecret(file: string): string {
+  const secret = readSecretFile(file);
+  if (new Set(secret).size < DISTINCT_DIGITS_MIN || /^(.+)\1+$/.test(secret))
+    warn(`--secret-file: ${file} has a secret that others can guess; make one with: ${GENERATOR}`);
+  return secret;
+}
+
+function readSecretFile(file: string): string {
+  if (SECRET.test(file) && !fs.existsSync(file))
+    throw new CommandError('--secret-file: give the name of a file, not the secret');
+  try {
+    const { text } = readTextFile(file, INPUT_BYTES_MAX);
+    return parseSecret(text, `give all boards the same file, made with: ${GENERATOR}`);
+  } catch (error) {
+    const subject = error instanceof CommandError ? `in ${file}, ` : '';
+    throw new CommandError(`--secret-file: ${subject}${errorMessage(error)}`);
+  }
+}
+
+function parseSecret(text: string, remedy = REMEDY): string {
   const [, secret] =
-    new RegExp(`(?:^|/)(${DIGITS})(?:\\s|$)`).exec(given.trim().toLowerCase()) ?? [];
-  if (secret === undefined)
-    throw new CommandError(`the secret must be ${SECRET_DIGITS} hexadecimal digits; ${REMEDY}`);
-  return { inviter, secret };
+    new RegExp(`(?:^|/)(${DIGITS})(?:\\s|$)`).exec(text.trim().toLowerCase()) ?? [];
+  if (secret !== undefined) return secret;
+  throw new CommandError(`the secret must be ${SECRET_DIGITS} hexadecimal digits; ${remedy}`);
 }
 
 async function readLine(): Promise<string> {

@@ -11,7 +11,7 @@ import { picket } from '../../../common/formats/command-text.ts';
 import { encodeLengthPrefixed, FrameSplitter } from '../../../common/formats/frames.ts';
 import { type JsonObject, parseFields } from '../../../common/formats/json.ts';
 import { pskContextOptions } from '../../../common/tls/context-options.ts';
-import { errorCode } from '../../../core/system-error.ts';
+import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { dial } from '../../../server/net/names.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../../management/command/command-error.ts';
@@ -22,6 +22,7 @@ import {
   HANDSHAKE_TIMEOUT_MS,
   MESSAGE_BYTES_MAX,
 } from './limits.ts';
+import type { Refusal } from './messages.ts';
 
 /** 128 bits, because whoever records a handshake can guess offline. */
 export const SECRET_DIGITS = 32;
@@ -44,6 +45,11 @@ export class Channel {
     this.socket.write(encodeLengthPrefixed(Buffer.from(JSON.stringify(message))));
   }
 
+  refuse(error: unknown): void {
+    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.rejected;
+    this.send({ refusal: errorMessage(error), exitCode } satisfies Refusal);
+  }
+
   /** Null once the connection has ended. A timeout or an oversized message ends it. */
   async receive(timeoutMs: number): Promise<JsonObject | null> {
     const timer = setTimeout(() => this.socket.destroy(), timeoutMs);
@@ -63,12 +69,12 @@ export interface ListenerHandlers {
   readonly onTooManyFailures: () => void;
 }
 
-/** Listens with a new secret. `close` also ends all connections. */
+/** Listens, by default with a new secret. `close` also ends all connections. */
 export async function listen(
   { host, port }: HostPort,
   { onChannel, onRefused, onTooManyFailures }: ListenerHandlers,
+  secret = randomBytes(SECRET_DIGITS / 2).toString('hex'),
 ): Promise<{ readonly secret: string; close(): void }> {
-  const secret = randomBytes(SECRET_DIGITS / 2).toString('hex');
   const failures = new Map<string, number>();
   const sockets = new Set<Socket>();
   /** A closed socket no longer knows its address. */

@@ -2,12 +2,15 @@
 
 import net from 'node:net';
 import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../../client/session/connect-string.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import type { JsonObject } from '../../../common/formats/json.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
+import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { formatAge } from '../../../core/boards/board-format.ts';
+import { isServingRole } from '../../../core/boards/board-report.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
 import { findServer } from '../../../core/zab/membership/configuration.ts';
@@ -16,16 +19,21 @@ import { listenHostOf, listInvitationAddresses } from '../../management/board/ad
 import type { LocalBoard } from '../../management/board/local-board.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { notify, print } from '../../management/command/report.ts';
-import { accessEnsemble, summarize } from '../../management/members/ensemble-state.ts';
+import {
+  accessEnsemble,
+  queryOwnServer,
+  summarize,
+} from '../../management/members/ensemble-state.ts';
 import { makeOffer, readSecrets, requireServer, type Secrets, updateMembers } from './admission.ts';
 import { type Channel, listen } from './invitation.ts';
+import { readChosenSecret } from './invitation-argument.ts';
 import {
   HANDSHAKE_TIMEOUT_MS,
   INVITATION_PORT,
   MESSAGE_BYTES_MAX,
   STEP_TIMEOUT_MS,
 } from './limits.ts';
-import { decodeRequest, type Offer, type Refusal } from './messages.ts';
+import { decodeRequest, type Offer } from './messages.ts';
 import { runSetup } from './setup-run.ts';
 
 export interface InviteOptions {
@@ -33,20 +41,37 @@ export interface InviteOptions {
   readonly port: number;
   /** In milliseconds. */
   readonly for: number;
+  readonly secretFile?: string;
+}
+
+export interface Invitation {
+  /** That of `secretFile`. */
+  readonly secret: string | undefined;
+  /** They follow the invitation, because scripts take the first `picket join` in the output. */
+  readonly notes?: readonly string[];
+  /** For `init --unattended`: the invitation ends once this many boards have served. */
+  readonly boards?: number;
 }
 
 const OUTDATED = 'has ended, because this board has left or has other secrets now';
+const INTERRUPTED = 'has ended';
+const COMPLETE = 'has ended, because all boards have joined';
+const COUNT_INTERVAL_MS = 1000;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'];
 
 export function runInvite(options: InviteOptions): Promise<number> {
-  return runSetup('invite', options.config, (board) => invite(board, options));
+  const { config, secretFile } = options;
+  return runSetup('invite', config, (board) =>
+    invite(board, options, {
+      secret: secretFile === undefined ? undefined : readChosenSecret(secretFile),
+    }),
+  );
 }
 
-/** `notes` follow the invitation, because scripts take the first `picket join` in the output. */
 export async function invite(
   board: LocalBoard,
-  { port, for: validMs }: InviteOptions,
-  notes: readonly string[] = [],
+  { port, for: validMs, secretFile }: InviteOptions,
+  { secret, notes = [], boards }: Invitation,
 ): Promise<void> {
   const secrets = readSecrets(board);
   // The secret must not outlive a key rotation, or lead into this board's next ensemble.
@@ -82,36 +107,72 @@ export async function invite(
       onRefused: report,
       onTooManyFailures: () => end('has ended after too many wrong secrets'),
     },
+    secret,
   );
+  // A board that finishes an interrupted join may do so without the invitation.
+  const served = new Set<number>();
+  let isOpen = true;
+  const awaitBoards = async (count: number): Promise<void> => {
+    while (isOpen) {
+      await delay(COUNT_INTERVAL_MS);
+      const joins = queue;
+      await joins;
+      const members = (await queryOwnServer(board))?.boards ?? [];
+      for (const { sid, role } of members) if (isServingRole(role)) served.add(sid);
+      if (joins === queue && members.filter(({ sid }) => served.has(sid)).length >= count)
+        return end(COMPLETE);
+    }
+  };
+  if (boards !== undefined) awaitBoards(boards).catch(report);
   const timer = setTimeout(end, validMs, 'has expired');
-  const stop = (): void => end('has ended');
+  const stop = (): void => end(INTERRUPTED);
   for (const signal of STOP_SIGNALS) process.once(signal, stop);
   const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
-  const command = picket(`join ${address}/${listener.secret}`, false);
-  print(
-    `On each other board, within ${formatAge(validMs)}:`,
-    board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
-    ...(alternatives.length > 0
-      ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
-      : []),
-    'Anyone with this secret can take over the ensemble, and get all user and broker passwords.',
-    'Press Ctrl-C when all boards have joined.',
-    ...notes,
-  );
+  const argument =
+    secretFile === undefined ? `/${listener.secret}` : ` --secret-file ${shellQuote(secretFile)}`;
+  const command = picket(`join ${address}${argument}`, false);
+  if (boards !== undefined) print(`Admitting the other boards, for up to ${formatAge(validMs)}.`);
+  else
+    print(
+      `On each other board, within ${formatAge(validMs)}:`,
+      board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
+      ...(alternatives.length > 0
+        ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
+        : []),
+      'Anyone with this secret can take over the ensemble, and get all user and broker passwords.',
+      'Press Ctrl-C when all boards have joined.',
+      ...notes,
+    );
   const reason = await ended;
+  isOpen = false;
   listener.close();
   clearTimeout(timer);
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
   await queue;
+  if (boards !== undefined) finishUnattended(board, reason, served.size, boards);
   print(`The invitation ${reason}. To add more boards, run: ${boardCommand(board, 'invite')}`);
   if (isOutdated()) return;
   await updateMembers(board);
   print(...(await summarize(board, await accessEnsemble(board))));
 }
 
+/** Only an interrupted invitation opens again, or each boot would open one for a missing board. */
+function finishUnattended(board: LocalBoard, reason: string, count: number, boards: number): void {
+  if (reason !== INTERRUPTED) board.finish();
+  if (reason === COMPLETE) return;
+  throw new CommandError(
+    `the invitation ${reason}, with ${count} of ${boards} boards in the ensemble`,
+    ExitCode.unreachable,
+    reason === INTERRUPTED
+      ? 'To finish the setup, repeat this command'
+      : `To add the others, run ${boardCommand(board, 'invite')}`,
+  );
+}
+
 async function admit(board: LocalBoard, secrets: Secrets, channel: Channel): Promise<void> {
   const message = await channel.receive(HANDSHAKE_TIMEOUT_MS);
-  if (message === null) return;
+  const { isMember } = message ?? {};
+  if (message === null || isMember === true) return;
   const { host, sid, wasServing } = await respond(board, secrets, channel, message);
   print(`${host} (${channel.remoteAddress}) has received the secrets.`);
   for (const expected of ['added', 'joined']) {
@@ -140,8 +201,7 @@ async function respond(
     const { sid, onlineSids } = offer;
     return { host: request.server.host, sid, wasServing: onlineSids.includes(sid) };
   } catch (error) {
-    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.rejected;
-    channel.send({ refusal: errorMessage(error), exitCode } satisfies Refusal);
+    channel.refuse(error);
     throw new CommandError(`refused ${channel.remoteAddress}: ${errorMessage(error)}`);
   }
 }

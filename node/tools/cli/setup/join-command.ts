@@ -4,6 +4,7 @@
  * The server has no join code: versioned reconfigurations add the member, and settle races.
  */
 
+import { formatHostPort, type HostPort } from '../../../client/session/connect-string.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import { listInterfaces } from '../../../common/names/interfaces.ts';
@@ -31,6 +32,7 @@ import { type LocalBoard, leaveRemedy } from '../../management/board/local-board
 import { isRunning, startServer } from '../../management/board/services.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { print } from '../../management/command/report.ts';
+import { toFailure } from '../../management/connection/failure.ts';
 import { planChange } from '../../management/members/change-plan.ts';
 import type { EnsembleAccess } from '../../management/members/ensemble-access.ts';
 import {
@@ -49,6 +51,7 @@ import { decodeOffer, type JoinerMembership, type JoinRequest } from './messages
 import { checkDomainOption, requireLiteralValues, retryChange, runSetup } from './setup-run.ts';
 import { planInheritedFiles } from './shared-files.ts';
 import { adoptSharedKeys } from './shared-keys.ts';
+import { keepTrying, rejoinAdvice, runUnattended } from './unattended.ts';
 
 export interface JoinOptions {
   readonly config: string;
@@ -58,34 +61,86 @@ export interface JoinOptions {
   readonly replace: boolean;
   /** In milliseconds. */
   readonly wait: number;
+  readonly unattended?: boolean;
+  /** In milliseconds. */
+  readonly for: number;
 }
 
 type Offer = ReturnType<typeof decodeOffer>;
 
 /** Each board that joins through another invitation at the same time can take the offered id. */
 const OFFERS_MAX = 8;
+const IDS_TAKEN = 'other boards keep taking the offered id';
 /** From here on, the leader chooses the voters. */
 const VOTERS_MIN = 3;
 
-export function runJoin(invitation: string, options: JoinOptions): Promise<number> {
+export function runJoin(argument: string, options: JoinOptions): Promise<number> {
+  if (options.unattended) return runJoinUnattended(argument, options);
   return runSetup('join', options.config, async (board) => {
     checkDomainOption(options.domain);
     requireLiteralValues(board);
-    const { inviter, secret } = await readInvitation(invitation, options.secretFile);
+    const { inviter, secret } = await readInvitation(argument, options.secretFile);
     const address = await chooseAddress(options.address);
-    // Only the inviter can tell whether a member should give up its data.
-    if (board.hasData && earlierId(board, address) === null && storedMembers(board) === null)
-      throw existingData(board);
+    refuseForeignData(board, address);
     for (let count = 0; count < OFFERS_MAX; count += 1) {
       const channel = await connect(inviter, secret);
       if (await join(board, channel, address, options).finally(() => channel.close()))
         return await turnOnBackups(board);
     }
-    throw new CommandError(
-      'other boards keep taking the offered id; repeat this command',
-      ExitCode.conflict,
-    );
+    throw new CommandError(`${IDS_TAKEN}; repeat this command`, ExitCode.conflict);
   });
+}
+
+function runJoinUnattended(argument: string, options: JoinOptions): Promise<number> {
+  const read = () => {
+    if (options.secretFile === undefined)
+      throw new CommandError('--unattended needs --secret-file FILE');
+    return readInvitation(argument, options.secretFile);
+  };
+  const work = async (board: LocalBoard): Promise<void> => {
+    if (options.replace)
+      throw new CommandError(
+        '--replace is for a person who knows that the disk is gone; omit --unattended',
+      );
+    checkDomainOption(options.domain);
+    requireLiteralValues(board);
+    const { inviter, secret } = await read();
+    const deadlineMs = performance.now() + options.for;
+    const address = await keepTrying(board, deadlineMs, () => chooseAddress(options.address));
+    refuseForeignData(board, address);
+    await keepTrying(board, deadlineMs, async () => {
+      const channel = await connect(inviter, secret).catch((error: unknown) => {
+        if (toFailure(error).exitCode !== ExitCode.unreachable) throw error;
+      });
+      if (channel === undefined) {
+        if (!(await resume(board, address, options))) throw noInvitation(board, inviter);
+      } else if (!(await join(board, channel, address, options).finally(() => channel.close())))
+        throw new CommandError(IDS_TAKEN, ExitCode.unreachable, 'Repeat this command');
+    });
+    await turnOnBackups(board);
+    board.finish();
+  };
+  return runUnattended('join', options.config, work, async () => {
+    const { inviter, secret } = await read();
+    const channel = await connect(inviter, secret);
+    channel.send({ isMember: true });
+    channel.close();
+  });
+}
+
+/** Only the inviter can tell whether a member should give up its data. */
+function refuseForeignData(board: LocalBoard, address: ServerSpec): void {
+  if (board.hasData && earlierId(board, address) === null && storedMembers(board) === null)
+    throw existingData(board);
+}
+
+function noInvitation(board: LocalBoard, inviter: HostPort): CommandError {
+  return new CommandError(
+    `found no invitation at ${formatHostPort(inviter)}`,
+    ExitCode.unreachable,
+    'Check that address, and that the board there runs picket init or picket invite, and repeat ' +
+      `this command. If this is a member's reflashed card, ${rejoinAdvice(board)}`,
+  );
 }
 
 /** Returns false if another board has taken the id. */
@@ -105,10 +160,39 @@ async function join(
     others.map((it) => requireOpenPorts(it, ...(it.clientPort ? [it.clientPort] : securePorts))),
   );
   const domain = options.domain ?? ((options.replace && offer.domain) || undefined);
-  const own = await install(board, offer, address, domain);
+  const own = await install(board, offer, address, domain, options.unattended === true);
   const ensemble = await accessEnsemble(board, others.length > 0 ? others : undefined);
+  return await becomeMember(board, ensemble, own, options, wasServing, channel);
+}
+
+/** The invitation may have ended during a power cut, but the files have all that a join needs. */
+async function resume(
+  board: LocalBoard,
+  address: ServerSpec,
+  options: JoinOptions,
+): Promise<boolean> {
+  const { servers } = board.config;
+  const sid = earlierId(board, address);
+  const own = servers.find((it) => it.sid === sid);
+  if (own === undefined) return false;
+  const ensemble = await accessEnsemble(
+    board,
+    servers.filter((it) => it !== own),
+  );
+  return await becomeMember(board, ensemble, own, options, false);
+}
+
+/** Returns false if another board has taken the id. */
+async function becomeMember(
+  board: LocalBoard,
+  ensemble: EnsembleAccess,
+  own: ServerSpec,
+  options: JoinOptions,
+  wasServing: boolean,
+  channel?: Channel,
+): Promise<boolean> {
   if (!(await retryChange(() => addObserver(ensemble, own)))) return false;
-  channel.send({ step: 'added' });
+  channel?.send({ step: 'added' });
   await startServer(board);
   await awaitOwnServer(board, options.wait);
   if (await mayVote(board, ensemble)) await retryChange(() => promote(ensemble, own, options.wait));
@@ -116,7 +200,7 @@ async function join(
   await awaitOwnServer(board, options.wait, current.verifier.isParticipant(own.sid));
   board.update(current.servers);
   const summary = await summarize(board, ensemble);
-  channel.send({ step: 'joined' });
+  channel?.send({ step: 'joined' });
   const kept = `This board was already serving as server ${own.sid}, and keeps its data.`;
   print(wasServing ? kept : `Joined as server ${own.sid}.`, ...summary);
   return true;
@@ -193,6 +277,7 @@ async function install(
   offer: Offer,
   address: ServerSpec,
   domain: string | undefined,
+  isUnattended: boolean,
 ): Promise<ServerSpec> {
   const { sid, clusterKey, superLogin } = offer;
   const { settings } = board.read();
@@ -221,6 +306,7 @@ async function install(
     clusterKey,
     superLogin,
     isFounder: false,
+    isUnattended,
   };
   board.install(installation, await board.prepare(installation));
   return own;

@@ -256,6 +256,7 @@ async function reset(board: LocalBoard): Promise<void> {
   await stopServer(board);
   const { targets } = lockAndSetAside(config);
   if (targets.length > 0) print(`Moved the data to ${targets.join(' and ')}.`);
+  board.finish();
   board.remove(board.loginFile);
   for (const file of [board.keyFile, config.clusterKeyFile, config.secondClusterKeyFile]) {
     if (file?.startsWith(board.keyFile)) board.remove(file);

@@ -1,7 +1,8 @@
 /**
  * The messages of a join. The joiner sends a request, and gets an offer or a refusal. It then takes
  * the remaining steps itself, and reports `{ step: 'added' }` and `{ step: 'joined' }`. Only
- * `version` and the refusal must be the same in all versions.
+ * `version` and the refusal must be the same in all versions, and `{ isMember: true }`, which a
+ * member sends instead of a request, to keep a reflashed card from founding an ensemble.
  */
 
 import {

@@ -8,7 +8,7 @@ import type { InitOptions } from './init-command.ts';
 import type { InviteOptions } from './invite-command.ts';
 import type { JoinOptions } from './join-command.ts';
 import type { LeaveOptions } from './leave-command.ts';
-import { INVITATION_PORT } from './limits.ts';
+import { CONNECTIONS_MAX, INVITATION_PORT } from './limits.ts';
 
 export function addSetupCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const define = (name: string, description: string, example = ''): Command =>
@@ -34,6 +34,12 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
     )
     .option('--require-login [name]', 'require logins, and add this first user (default: admin)')
     .option('--no-invite', 'exit once the server is serving')
+    .option('--unattended', 'found the ensemble once all boards wait; exit when they have joined')
+    .option(
+      '--boards <count>',
+      'with --unattended: the number of boards, including this one',
+      wholeNumber(1, CONNECTIONS_MAX),
+    )
     .action(async (options: InitOptions) => {
       const { runInit } = await import('./init-command.ts');
       setExitCode(await runInit(options));
@@ -50,7 +56,11 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
     .argument('<invitation>', 'HOST[:PORT]/SECRET; without /SECRET, it is read from standard input')
     .option('--secret-file <file>', 'read the secret from this file')
     .option('--replace', 'with a new disk: take the id of the offline member of this name', false)
-    .action(async (invitation: string, options: JoinOptions) => {
+    .option('--unattended', 'wait for the invitation; do nothing on a member')
+    .addOption(durationOption('--for', 'with --unattended: how long to wait', '30m', 1000))
+    .action(async (invitation: string, options: JoinOptions, command: Command) => {
+      if (!options.unattended && command.getOptionValueSource('for') === 'cli')
+        command.error('error: --for needs --unattended');
       const { runJoin } = await import('./join-command.ts');
       setExitCode(await runJoin(invitation, options));
     });
@@ -81,5 +91,6 @@ function addInvitationOptions(command: Command): Command {
       wholeNumber(1, 65_535),
       INVITATION_PORT,
     )
-    .addOption(durationOption('--for', 'how long the invitation is valid', '30m', 1000));
+    .addOption(durationOption('--for', 'how long the invitation is valid', '30m', 1000))
+    .option('--secret-file <file>', 'use the secret in this file, and do not print it');
 }

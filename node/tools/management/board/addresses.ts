@@ -30,6 +30,9 @@ export const RENAME_REMEDY =
   'rename this board with sudo hostnamectl set-hostname NAME and in /etc/hosts, and reboot ' +
   '(if the old name returns, flash the card with a new one), or use --address';
 
+/** DHCP may still assign it. */
+export class MissingAddressError extends CommandError {}
+
 /** This board's server line, as an observer without an id. `option` is the value of --address. */
 export async function chooseAddress(option: string | undefined): Promise<ServerSpec> {
   const given = (option ?? `${os.hostname().split('.')[0]}.local`).toLowerCase();
@@ -46,7 +49,7 @@ export async function chooseAddress(option: string | undefined): Promise<ServerS
     throw await explainUnresolved(server, error);
   });
   if (foreign === host)
-    throw new CommandError(`--address: this board does not have ${host}; see ip address`);
+    throw new MissingAddressError(`--address: this board does not have ${host}; see ip address`);
   if (foreign !== null)
     throw new CommandError(
       `${host} is another machine, ${foreign}; ${RENAME_REMEDY}`,

@@ -55,6 +55,8 @@ export interface Installation {
   readonly superLogin: string;
   /** Whether this server starts the ensemble without data. */
   readonly isFounder: boolean;
+  /** Whether the board counts as unfinished until the command calls `finish`. */
+  readonly isUnattended: boolean;
 }
 
 export const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
@@ -96,6 +98,7 @@ export class LocalBoard {
   readonly keyFile: string;
   readonly loginFile: string;
   readonly server: LocalServer;
+  private readonly unfinishedFile: string;
   private readonly disk = new OsDisk();
 
   /** The file may be invalid, as an interrupted command can leave it. Throws CommandError. */
@@ -120,6 +123,7 @@ export class LocalBoard {
       path.basename(file) === 'zoo.cfg' ? path.dirname(this.file) + path.sep : `${this.file}.`;
     this.keyFile = `${prefix}cluster-key`;
     this.loginFile = `${prefix}super-login`;
+    this.unfinishedFile = `${prefix}unfinished-setup`;
     this.server = findLocalServer(read, undefined);
   }
 
@@ -152,6 +156,12 @@ export class LocalBoard {
     if (!fs.existsSync(this.loginFile)) return undefined;
     const { user, password } = readLoginFile('the super user', this.loginFile, warn);
     return `${user}:${password}`;
+  }
+
+  /** Whether an unattended run of this command has written zoo.cfg, but was interrupted. */
+  get isUnfinished(): boolean {
+    const command = readTextIfExists(this.unfinishedFile)?.trim();
+    return command === this.command && this.config.servers.length > 0;
   }
 
   /** The values that remove the failure domains and relays, which belong to server ids. */
@@ -217,7 +227,8 @@ export class LocalBoard {
   }
 
   /** Each file is durable before the next. The others have no effect until zoo.cfg is written. */
-  install({ sid, files, clusterKey, superLogin, isFounder }: Installation, edit: FileEdit): void {
+  install(installation: Installation, edit: FileEdit): void {
+    const { sid, files, clusterKey, superLogin, isFounder, isUnattended } = installation;
     const { dataDir } = this.config;
     const gid = this.server.user?.gid ?? 0;
     const forServer = process.geteuid?.() === 0 ? { uid: 0, gid, mode: 0o640 } : 0o600;
@@ -229,9 +240,15 @@ export class LocalBoard {
     if (isFounder) replaceFileSync(this.disk, marker, '');
     else this.remove(marker);
     replaceFileSync(this.disk, path.join(dataDir, MY_ID_FILE_NAME), `${sid}\n`);
+    if (isUnattended) this.write(this.unfinishedFile, `${this.command}\n`, 0o644);
+    else this.finish();
     const addsPassword = edit.addedLines.some((line) => /^[^=]*password=/i.test(line));
     if (edit.addedLines.length + edit.removedKeys.length > 0)
       writeEdit(edit, addsPassword ? forServer : undefined);
+  }
+
+  finish(): void {
+    this.remove(this.unfinishedFile);
   }
 
   /** Puts these servers and values into zoo.cfg. */

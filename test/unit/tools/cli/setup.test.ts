@@ -10,6 +10,7 @@ import { readConfig } from '../../../../node/common/config/load-config.ts';
 import { matchesFile } from '../../../../node/common/config/members-in-force.ts';
 import { pskContextOptions } from '../../../../node/common/tls/context-options.ts';
 import { ExitCode } from '../../../../node/server/runtime/exit-codes.ts';
+import { addCaller, type Caller } from '../../../../node/tools/cli/setup/founding.ts';
 import { type Channel, connect, listen } from '../../../../node/tools/cli/setup/invitation.ts';
 import { readInvitation } from '../../../../node/tools/cli/setup/invitation-argument.ts';
 import { adoptSharedKeys, listSharedKeys } from '../../../../node/tools/cli/setup/shared-keys.ts';
@@ -44,6 +45,21 @@ test('the error for a malformed invitation does not repeat the secret', async ()
       line,
     );
   }
+});
+
+test('a board counts once for founding, and only while it keeps calling', () => {
+  const call = (host: string, source: number, calledMs = 0, others: number[] = []): Caller => ({
+    server: { sid: 0, host, quorumPort: 2888, electionPort: 3888, role: 'observer' },
+    source: `10.0.0.${source}`,
+    addresses: [source, ...others].map((it) => `10.0.0.${it}`).concat('172.17.0.1'),
+    calledMs,
+  });
+  const count = (...calls: Caller[]): number => calls.reduce<Caller[]>(addCaller, []).length;
+  assert.equal(count(call('b', 2), call('c', 3, 29_000)), 2);
+  assert.equal(count(call('b', 2), call('c', 3, 31_000)), 1);
+  assert.equal(count(call('b', 2), call('b', 2, 20_000), call('c', 3, 31_000)), 2);
+  assert.equal(count(call('b', 2), call('B', 3)), 1, 'two boards with one name');
+  assert.equal(count(call('b', 2), call('renamed', 102, 0, [2])), 1);
 });
 
 test('an address is ignored after 10 wrong secrets', async (t) => {

@@ -1,0 +1,78 @@
+/** What `init` and `join` share with --unattended, which lets them run at every boot. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { boardCommand } from '../../../common/config/remedies.ts';
+import { picket } from '../../../common/formats/command-text.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { MissingAddressError } from '../../management/board/addresses.ts';
+import { LocalBoard } from '../../management/board/local-board.ts';
+import { notify, print } from '../../management/command/report.ts';
+import { runTool } from '../../management/command/tool-errors.ts';
+import { toFailure } from '../../management/connection/failure.ts';
+import { runSetup } from './setup-run.ts';
+
+const RETRY_MS_MIN = 500;
+const RETRY_MS_MAX = 5000;
+const TEMPORARY_CODES: readonly number[] = [
+  ExitCode.unreachable,
+  ExitCode.noQuorum,
+  ExitCode.outcomeUnknown,
+];
+
+class AlreadyMemberError extends Error {}
+
+/** On a member, this runs only `onMember`, which may fail: the secret may be gone by then. */
+export function runUnattended(
+  name: string,
+  file: string,
+  work: (board: LocalBoard) => Promise<void>,
+  onMember?: () => Promise<void>,
+): Promise<number> {
+  return runTool(name, async () => {
+    try {
+      stopIfMember(new LocalBoard(name, file, { editsConfig: false }));
+      return await runSetup(name, file, work);
+    } catch (error) {
+      if (!(error instanceof AlreadyMemberError)) throw error;
+      await onMember?.().catch(() => undefined);
+      print('This board is a member of an ensemble. Nothing was changed.');
+      return ExitCode.ok;
+    }
+  });
+}
+
+/** Ends the command with success. A person may also set up the board while the command waits. */
+export function stopIfMember(board: LocalBoard): void {
+  if (board.config.servers.length > 0 && !board.isUnfinished) throw new AlreadyMemberError();
+}
+
+/** Repeats `attempt` while it fails for a reason that can pass, such as a board that is off. */
+export async function keepTrying<T>(
+  board: LocalBoard,
+  deadlineMs: number,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  const reported = new Set<string>();
+  for (let retryMs = RETRY_MS_MIN; ; retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
+    stopIfMember(board);
+    try {
+      return await attempt();
+    } catch (error) {
+      const { exitCode, problem } = toFailure(error);
+      const isTemporary =
+        TEMPORARY_CODES.includes(exitCode) ||
+        error instanceof MissingAddressError ||
+        // The ensemble rejects a change of its members while too few of them are online.
+        (exitCode === ExitCode.rejected && board.isUnfinished);
+      const leftMs = deadlineMs - performance.now();
+      if (!isTemporary || leftMs <= 0) throw error;
+      if (!reported.has(problem)) notify(board.command, `waiting: ${problem}`);
+      reported.add(problem);
+      await delay(Math.min(retryMs, leftMs));
+    }
+  }
+}
+
+export function rejoinAdvice(board: LocalBoard): string {
+  const join = boardCommand(board, 'join --replace HOST/SECRET');
+  return `run ${picket('invite')} on a member, and here: ${join}`;
+}
