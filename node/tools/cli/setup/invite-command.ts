@@ -2,7 +2,6 @@
 
 import net from 'node:net';
 import process from 'node:process';
-import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../../client/session/connect-string.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
@@ -18,6 +17,7 @@ import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { listenHostOf, listInvitationAddresses } from '../../management/board/addresses.ts';
 import type { LocalBoard } from '../../management/board/local-board.ts';
 import { CommandError } from '../../management/command/command-error.ts';
+import { poll } from '../../management/command/poll.ts';
 import { notify, print } from '../../management/command/report.ts';
 import {
   accessEnsemble,
@@ -56,7 +56,6 @@ export interface Invitation {
 const OUTDATED = 'has ended, because this board has left or has other secrets now';
 const INTERRUPTED = 'has ended';
 const COMPLETE = 'has ended, because all boards have joined';
-const COUNT_INTERVAL_MS = 1000;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'];
 
 export function runInvite(options: InviteOptions): Promise<number> {
@@ -70,9 +69,10 @@ export function runInvite(options: InviteOptions): Promise<number> {
 
 export async function invite(
   board: LocalBoard,
-  { port, for: validMs, secretFile }: InviteOptions,
+  options: InviteOptions,
   { secret, notes = [], boards }: Invitation,
 ): Promise<void> {
+  const { port, for: validMs } = options;
   const secrets = readSecrets(board);
   // The secret must not outlive a key rotation, or lead into this board's next ensemble.
   const isOutdated = (): boolean =>
@@ -87,7 +87,6 @@ export async function invite(
   const { host = '' } = findServer(config, config.sid) ?? {};
   const otherHosts = config.servers.flatMap((it) => (it.sid === config.sid ? [] : it.host));
   const addresses = await listInvitationAddresses(host, otherHosts);
-  const [address, ...alternatives] = addresses.map((it) => formatAddress(it, port));
   let end = (_reason: string): void => undefined;
   const ended = new Promise<string>((done) => {
     end = done;
@@ -109,42 +108,24 @@ export async function invite(
     },
     secret,
   );
-  // A board that finishes an interrupted join may do so without the invitation.
-  const served = new Set<number>();
-  let isOpen = true;
-  const awaitBoards = async (count: number): Promise<void> => {
-    while (isOpen) {
-      await delay(COUNT_INTERVAL_MS);
-      const joins = queue;
-      await joins;
-      const members = (await queryOwnServer(board))?.boards ?? [];
-      for (const { sid, role } of members) if (isServingRole(role)) served.add(sid);
-      if (joins === queue && members.filter(({ sid }) => served.has(sid)).length >= count)
-        return end(COMPLETE);
-    }
-  };
-  if (boards !== undefined) awaitBoards(boards).catch(report);
   const timer = setTimeout(end, validMs, 'has expired');
   const stop = (): void => end(INTERRUPTED);
   for (const signal of STOP_SIGNALS) process.once(signal, stop);
-  const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
-  const argument =
-    secretFile === undefined ? `/${listener.secret}` : ` --secret-file ${shellQuote(secretFile)}`;
-  const command = picket(`join ${address}${argument}`, false);
-  if (boards !== undefined) print(`Admitting the other boards, for up to ${formatAge(validMs)}.`);
-  else
-    print(
-      `On each other board, within ${formatAge(validMs)}:`,
-      board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
-      ...(alternatives.length > 0
-        ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
-        : []),
-      'Anyone with this secret can take over the ensemble, and get all user and broker passwords.',
-      'Press Ctrl-C when all boards have joined.',
-      ...notes,
-    );
+  const served = new Set<number>();
+  let hasEnded = false;
+  if (boards === undefined) {
+    print(...describeInvitation(board, options, addresses, listener.secret), ...notes);
+  } else {
+    print(`Admitting the other boards, for up to ${formatAge(validMs)}.`);
+    const isComplete = async (): Promise<boolean> => {
+      const joins = queue;
+      await joins;
+      return hasEnded || ((await countServed(board, served)) >= boards && joins === queue);
+    };
+    poll(Infinity, isComplete).then(() => end(COMPLETE), report);
+  }
   const reason = await ended;
-  isOpen = false;
+  hasEnded = true;
   listener.close();
   clearTimeout(timer);
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
@@ -154,6 +135,36 @@ export async function invite(
   if (isOutdated()) return;
   await updateMembers(board);
   print(...(await summarize(board, await accessEnsemble(board))));
+}
+
+function describeInvitation(
+  board: LocalBoard,
+  { port, for: validMs, secretFile }: InviteOptions,
+  hosts: readonly string[],
+  secret: string,
+): string[] {
+  const [address, ...alternatives] = hosts.map((it) => formatAddress(it, port));
+  const [host = ''] = hosts;
+  const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
+  const argument =
+    secretFile === undefined ? `/${secret}` : ` --secret-file ${shellQuote(secretFile)}`;
+  const command = picket(`join ${address}${argument}`, false);
+  return [
+    `On each other board, within ${formatAge(validMs)}:`,
+    board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
+    ...(alternatives.length > 0
+      ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
+      : []),
+    'Anyone with this secret can take over the ensemble, and get all user and broker passwords.',
+    'Press Ctrl-C when all boards have joined.',
+  ];
+}
+
+/** Asks the server, because a board may finish an interrupted join without the invitation. */
+async function countServed(board: LocalBoard, served: Set<number>): Promise<number> {
+  const members = (await queryOwnServer(board))?.boards ?? [];
+  for (const { sid, role } of members) if (isServingRole(role)) served.add(sid);
+  return members.filter(({ sid }) => served.has(sid)).length;
 }
 
 /** Only an interrupted invitation opens again, or each boot would open one for a missing board. */
