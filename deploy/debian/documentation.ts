@@ -7,6 +7,7 @@ import { NODE_VERSION } from './architectures.ts';
 import { checkoutPath, readCheckoutFile } from './checkout.ts';
 import { generateManPage } from './man-page.ts';
 import { MAINTAINER, type PackageTarget } from './package-target.ts';
+import { INSTALL_DIR } from './program-files.ts';
 import type { Staging } from './staging.ts';
 
 const DOC = 'usr/share/doc/picket';
@@ -28,6 +29,11 @@ export function addDocumentation(staging: Staging, target: PackageTarget): void 
   staging.write('usr/share/bash-completion/completions/picket', generateBashCompletion(picket));
   const pages = manualFiles(checkoutPath('docs')).map((name) => `docs/${name}`);
   for (const name of [...REFERENCED_FILES, ...pages]) staging.copy(`${DOC}/${name}`, name);
+  // `picket help` reads its own copy, because minimal images exclude /usr/share/doc (Debian Policy
+  // 12.3). Links to it would hide the pages from `grep -r`.
+  for (const name of pages.filter((it) => it.endsWith('.md'))) {
+    staging.copy(`${INSTALL_DIR}/${name}`, name);
+  }
   staging.copy(`${DOC}/examples/zoo.cfg.sample`, 'deploy/zoo.cfg.sample');
   for (const name of fs.readdirSync(checkoutPath('deploy/monitoring'))) {
     staging.copy(`${DOC}/examples/monitoring/${name}`, `deploy/monitoring/${name}`);

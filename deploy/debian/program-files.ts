@@ -6,7 +6,7 @@ import type { PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 import { strip } from './strip.ts';
 
-const INSTALL_DIR = 'usr/lib/picket';
+export const INSTALL_DIR = 'usr/lib/picket';
 export const NODE = `${INSTALL_DIR}/bin/node`;
 const MAIN = 'dist/node/cli/main.js';
 

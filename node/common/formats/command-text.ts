@@ -1,9 +1,10 @@
 /** Writes the `picket` commands that messages recommend, so that they can be pasted. */
 
 type Subcommand =
-  | ('backup' | 'board' | 'certs' | 'check' | 'cli' | 'config' | 'doctor' | 'history' | 'host')
-  | ('import' | 'init' | 'invite' | 'join' | 'leave' | 'log' | 'members' | 'mqtt' | 'power')
-  | ('recover' | 'restart' | 'restore' | 'revert' | 'server' | 'set-aside' | 'status' | 'user');
+  | ('backup' | 'board' | 'certs' | 'check' | 'cli' | 'config' | 'doctor' | 'help' | 'history')
+  | ('host' | 'import' | 'init' | 'invite' | 'join' | 'leave' | 'log' | 'members' | 'mqtt')
+  | ('power' | 'recover' | 'restart' | 'restore' | 'revert' | 'server' | 'set-aside' | 'status')
+  | 'user';
 
 /** A subcommand with its arguments. */
 export type CommandWords = Subcommand | `${Subcommand} ${string}`;
@@ -26,4 +27,9 @@ export function setInvocation(program: string, isSudo = false): void {
 export function picket(words: CommandWords, needsSudo?: boolean): string {
   const { program, isSudo }: Invocation = Reflect.get(globalThis, INVOCATION) ?? DEFAULT_INVOCATION;
   return `${(needsSudo ?? isSudo) ? 'sudo ' : ''}${program} ${words}`;
+}
+
+/** Points to a page or section of the manual, such as `operate/recovery#replacing-a-disk`. */
+export function helpCommand(topic: string): string {
+  return picket(`help ${topic}`, false);
 }

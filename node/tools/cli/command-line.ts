@@ -27,6 +27,7 @@ import { durationOption, durationParser } from './common/duration.ts';
 import { wholeNumber } from './common/whole-number.ts';
 import { addConfigCommands } from './config/config-options.ts';
 import type { DoctorOptions } from './doctor/doctor-command.ts';
+import { addHelpCommand } from './help/help-options.ts';
 import { addHistoryCommands } from './history/history-options.ts';
 import { addLabCommands } from './lab/lab-options.ts';
 import { addMembersCommand } from './members/members-options.ts';
@@ -53,10 +54,15 @@ import { addUserCommands } from './user/user-options.ts';
  * `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code.
  */
 export function createProgram(name: string, setExitCode: (exitCode: number) => void): Command {
+  const manualHelp = `
+The manual:
+  ${name} help --list
+  ${name} help --search WORD
+  ${name} help troubleshooting`;
   const program = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')
     .version(packageVersion())
-    .addHelpText('after', '\nExample:\n  picket up --peers 3')
+    .addHelpText('after', `\nExample:\n  picket up --peers 3\n${manualHelp}`)
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({
@@ -247,8 +253,10 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
 
   addLabCommands(program, setExitCode);
 
+  program.commandsGroup('Help:');
+  addHelpCommand(program, setExitCode);
+
   program
-    .commandsGroup('Help:')
     .command('completion')
     .description('print the bash completion; the Debian package installs it already')
     .addHelpText('after', '\nExample:\n  source <(picket completion)')
@@ -257,7 +265,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       setExitCode(runCompletion(program));
     });
 
-  return program.helpCommand(true);
+  return program;
 }
 
 /** Adds a command that sends only four-letter words, which need no login. */

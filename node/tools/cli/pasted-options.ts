@@ -18,8 +18,9 @@ export function normalizeArguments(program: Command, words: readonly string[]): 
       continue;
     }
     if (word === '--') return [...normalized, ...words.slice(index)];
-    // Turn `help UNKNOWN` into `UNKNOWN`, or Commander would print the general help and no error.
-    const topic = word === 'help' && command.commands.length > 0 ? words[index + 1] : undefined;
+    // Turn `log help UNKNOWN` into `log UNKNOWN`, or Commander would print help and no error.
+    const isGroup = command !== program && command.commands.length > 0;
+    const topic = word === 'help' && isGroup ? words[index + 1] : undefined;
     if (topic !== undefined && isUnknownCommand(command, topic)) return [...normalized, topic];
     const [, name = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
     const match = findOption(command, name);

@@ -31,6 +31,8 @@ test('picket completion completes commands, actions and options in bash', { skip
     ['power o', 'off on'],
     ['power off o', ''],
     ['cli -s', '-server'],
+    ['help doc', 'doctor'],
+    ['help operate/rec', 'operate/recovery'],
   ] as const) {
     assert.equal(await run('bash', ['-c', script, 'bash', ...input.split(' ')]), `${expected}\n`);
   }

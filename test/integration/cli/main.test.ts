@@ -73,7 +73,7 @@ test('the help of every command and subcommand has an example', async () => {
 
 for (const [argv, message] of [
   [['nosuch'], /unknown command 'nosuch'/],
-  [['help', 'nosuch'], /unknown command 'nosuch'/],
+  [['help', 'nosuch'], /unknown command or topic 'nosuch'/],
   [['log', 'help', 'dunp'], /unknown command 'dunp'\n\(Did you mean dump\?\)/],
   [['server', '--watch'], /unknown option '--watch'/],
   [['up', '--peers', '0'], /whole number from 1 to 7/],

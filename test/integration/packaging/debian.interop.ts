@@ -56,6 +56,16 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
     assert.equal(restarted.trim(), 'picket-app.service');
   });
 
+  test('prints the manual on a system that excludes /usr/share/doc', async () => {
+    const root = await unpack(await buildPackage({ out: tempDir(), arch: 'armhf' }));
+    fs.rmSync(`${root}/usr/share/doc`, { recursive: true });
+    const program = [process.execPath, `${root}/usr/lib/picket/dist/node/cli/main.js`];
+    const page = await picketOutput(['help', 'operate/monitoring'], { program });
+    assert.match(page, /^# Monitoring\n.*\[\/usr\/share\/doc\/picket\/docs\/web-ui\.png\]/s);
+    fs.rmSync(`${root}/usr/lib/picket/docs`, { recursive: true });
+    await assert.rejects(picketOutput(['help', '--list'], { program }), /not in .*Reinstall/);
+  });
+
   test('builds reproducibly, regardless of the umask', async () => {
     const out = tempDir();
     const file = await buildPackage({ out, arch: 'armhf' });

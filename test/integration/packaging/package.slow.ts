@@ -23,7 +23,7 @@ test('the Debian package has every file that the manual links to or runs', () =>
   const staging = new Staging();
   addDocumentation(staging, { version, arch: 'armhf', date: new Date(0), node: null });
   const targets = [...staging.files].flatMap(([name, { content }]) => {
-    const isPage = /\/(?:docs\/.*|README)\.md$/.test(name);
+    const isPage = /^usr\/share\/.*\/(?:docs\/.*|README)\.md$/.test(name);
     const links = isPage ? linksOf(Buffer.from(content).toString()) : [];
     return links.map((link) => path.posix.join(name, '..', link.replace(/#.*/, '')));
   });
@@ -52,6 +52,10 @@ describe('the package', { timeout: 300_000 }, () => {
       packages.filter((name) => !name.startsWith('.')),
       ['picket-zk'],
     );
+    const results = await runInShell(folder, 'npx picket help --search disk full').awaitSuccess();
+    const [command = ''] = results.split('\n');
+    assert.match(command, /^npx picket help /);
+    assert.match(await runInShell(folder, command).awaitSuccess(), /^## Disk full$/m);
     await runPrintedCommands(folder, 'npx picket');
   });
 

@@ -46,7 +46,7 @@ test('the bundle imports no package, statically or dynamically', () => {
 });
 
 for (const [name, unwanted] of [
-  ['main.js', /CommanderError/],
+  ['main.js', /CommanderError|MANUAL_DIR/],
   ['server-command.js', /CommanderError|serialport|systeminformation/],
   ['host-command.js', /CommanderError|systeminformation/],
 ] as const) {
@@ -63,6 +63,18 @@ for (const [name, unwanted] of [
     ok(files.size <= FILES_MAX, `${files.size} files: was the bundling step skipped?`);
   });
 }
+
+test('only help and completion load the code for the manual', () => {
+  const readers = fs
+    .readdirSync(COMMANDS)
+    .filter((name) => name.endsWith('-command.js'))
+    .filter((name) =>
+      [...collectStaticImports(new URL(name, COMMANDS)).files].some((file) =>
+        fs.readFileSync(new URL(file), 'utf8').includes('MANUAL_DIR'),
+      ),
+    );
+  deepEqual(readers.sort(), ['completion-command.js', 'help-command.js']);
+});
 
 test('the commands that scripts run often load only a few files', () => {
   for (const name of ['znode', 'lock', 'status']) {

@@ -1,5 +1,6 @@
 /** Generates bash completion from fixed word lists: starting Node.js on every TAB would be slow. */
 import type { Command } from 'commander';
+import { listPages } from '../help/manual.ts';
 import { flattenCommands, type NamedCommand } from './command-tree.ts';
 
 export function generateBashCompletion(picket: Command): string {
@@ -30,9 +31,15 @@ complete -o default -F _picket picket
 
 function formatCaseBranch({ words, command }: NamedCommand): string {
   const candidates =
-    command.registeredArguments[0]?.argChoices ?? command.commands.map((it) => it.name());
+    words === 'picket help'
+      ? [...subcommandsOf(command.parent), ...listPages()]
+      : (command.registeredArguments[0]?.argChoices ?? subcommandsOf(command));
   // `picket cli` parses its own options, which appear only in its usage line.
   const usageOptions = command.usage().match(/(?<!\w)-\w+/g) ?? [];
   const options = [...command.options.flatMap(({ long }) => long ?? []), ...usageOptions, '--help'];
   return `    '${words}') words='${candidates.join(' ')}' options='${options.join(' ')}' ;;`;
+}
+
+function subcommandsOf(command: Command | null): string[] {
+  return command?.commands.map((it) => it.name()) ?? [];
 }

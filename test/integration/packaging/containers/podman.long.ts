@@ -50,6 +50,7 @@ test('the Compose file forms an ensemble that survives the removal of its leader
   await awaitLeader(names);
   assert.equal(await podman.run('exec', leader, 'picket', 'get', '/lamp'), 'off');
   assert.match(await podman.run('exec', leader, 'picket', 'status'), /Healthy/);
+  assert.match(await podman.run('exec', leader, 'picket', 'help', 'recovery'), /^# Recovery/);
   await podman.run('exec', leader, 'picket', 'backup', '/logs', '--allow-same-disk');
   for (const name of names) await assertStops(name);
 });
