@@ -34,7 +34,7 @@ const OPEN_ERRORS = new Map([
   ['EACCES', 'permission denied; run `sudo usermod -aG dialout $USER`, then log in again'],
   ['EBUSY', 'another program is using it'],
 ]);
-const HELP = 'see docs/reference/diagnostics.md, "Supervisor"';
+const HELP = 'see picket help reference/diagnostics#supervisor';
 
 const [port, order, board] = process.argv.slice(2);
 const isOff = order === 'off' && /^[1-6]$/.test(board ?? '');

@@ -19,7 +19,7 @@ const FILES = {
   '/etc/picket/zoo.cfg': 'the configuration of the services',
   '/var/lib/picket': 'journal, snapshots and myid; purging the package deletes them',
   '/usr/lib/picket/bin': 'zkServer.sh and zkCli.sh, for scripts that were written for ZooKeeper',
-  '/usr/share/doc/picket/docs': 'the manual; begin with start/first-hour.md',
+  '/usr/share/doc/picket/docs': 'the manual; begin with picket help start/first-hour',
 };
 
 export function generateManPage(

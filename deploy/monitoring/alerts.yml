@@ -1,4 +1,4 @@
-# Prometheus alert rules for Picket: see docs/operate/monitoring.md.
+# Prometheus alert rules for Picket: see picket help operate/monitoring.
 # Each job whose name starts with "picket" is one ensemble.
 groups:
   - name: picket
@@ -13,6 +13,7 @@ groups:
           severity: critical
         annotations:
           summary: The ensemble {{ $labels.job }} has no leader and accepts no writes
+          description: See picket help troubleshooting#no-leader
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#no-leader
 
       - alert: PicketSplitBrain
@@ -22,6 +23,7 @@ groups:
           severity: critical
         annotations:
           summary: The server {{ $labels.instance }} has found a second ensemble that accepts writes
+          description: See picket help troubleshooting#split-brain
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#split-brain
 
       - alert: PicketServerAbsent
@@ -33,6 +35,7 @@ groups:
           severity: warning
         annotations:
           summary: The server {{ $labels.instance }} does not answer or has not joined its ensemble
+          description: See picket help troubleshooting#a-server-is-absent
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-server-is-absent
 
       # Finds the members that Prometheus does not scrape. Aggregating keeps the alert active when the
@@ -46,6 +49,7 @@ groups:
           severity: warning
         annotations:
           summary: The ensemble {{ $labels.job }} misses {{ $value }} of its members
+          description: See picket help troubleshooting#a-server-is-absent
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-server-is-absent
 
       # One or two voters never tolerate a failure.
@@ -56,6 +60,7 @@ groups:
           severity: critical
         annotations:
           summary: One more failure stops the ensemble {{ $labels.job }}
+          description: See picket help troubleshooting#no-failure-tolerance
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#no-failure-tolerance
 
       - alert: PicketBoardDegraded
@@ -65,6 +70,7 @@ groups:
           severity: warning
         annotations:
           summary: The board of {{ $labels.instance }} is degraded or has failed
+          description: See picket help troubleshooting#a-board-is-degraded
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-board-is-degraded
 
       # The delay exceeds the range, so that a single slow flush on an idle server raises no alert.
@@ -75,6 +81,7 @@ groups:
           severity: warning
         annotations:
           summary: A flush on {{ $labels.instance }} takes {{ printf "%.0f" $value }} ms on average
+          description: See picket help troubleshooting#a-disk-is-slow-or-worn
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-disk-is-slow-or-worn
 
       # The estimate uses the write rate since boot, which is high at first.
@@ -85,6 +92,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of {{ $labels.instance }} is nearly worn out
+          description: See picket help troubleshooting#a-disk-is-slow-or-worn
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-disk-is-slow-or-worn
 
       - alert: PicketDataDamaged
@@ -94,6 +102,7 @@ groups:
           severity: warning
         annotations:
           summary: The stored data of {{ $labels.instance }} is damaged, and has not been repaired
+          description: See picket help troubleshooting#data-is-damaged-or-was-repaired
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#data-is-damaged-or-was-repaired
 
       # A repair at startup can end before the first scrape, so that the count never increases.
@@ -106,6 +115,7 @@ groups:
           severity: warning
         annotations:
           summary: The server {{ $labels.instance }} has repaired damaged data, so its disk may be failing
+          description: See picket help troubleshooting#data-is-damaged-or-was-repaired
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#data-is-damaged-or-was-repaired
 
       # The states from 3 are connecting, paused and disconnected.
@@ -118,6 +128,7 @@ groups:
           severity: warning
         annotations:
           summary: The MQTT bridge of {{ $labels.instance }} is stalled or reports a problem
+          description: See picket help troubleshooting#the-mqtt-bridge-is-stalled
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#the-mqtt-bridge-is-stalled
 
       # A board that is down still counts for a week: it may be the only one that takes backups.
@@ -140,6 +151,7 @@ groups:
           severity: warning
         annotations:
           summary: The latest backup of {{ $labels.job }} is {{ humanizeDuration $value }} old
+          description: See picket help troubleshooting#a-backup-is-old-or-missing
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-backup-is-old-or-missing
 
       # The daily timer gets its first chance.
@@ -150,6 +162,7 @@ groups:
           severity: warning
         annotations:
           summary: The ensemble {{ $labels.job }} has a backup timer, but no backup
+          description: See picket help troubleshooting#a-backup-is-old-or-missing
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-backup-is-old-or-missing
 
       - alert: PicketCertificateExpiring
@@ -159,6 +172,7 @@ groups:
           severity: warning
         annotations:
           summary: A certificate of {{ $labels.instance }} expires within 30 days, or has expired
+          description: See picket help troubleshooting#a-certificate-is-expiring
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-certificate-is-expiring
 
       - alert: PicketNotScraped
@@ -168,4 +182,5 @@ groups:
           severity: warning
         annotations:
           summary: Prometheus has no target in a job whose name starts with picket
+          description: See picket help troubleshooting#prometheus-scrapes-no-server
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#prometheus-scrapes-no-server

@@ -1,4 +1,4 @@
-# A minimal Prometheus configuration for one Picket ensemble: see docs/operate/monitoring.md.
+# A minimal Prometheus configuration for one Picket ensemble: see picket help operate/monitoring.
 global:
   scrape_interval: 15s
   evaluation_interval: 30s

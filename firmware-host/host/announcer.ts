@@ -6,6 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { PeerConfig, ServerSpec } from '../../node/common/config/peer-config.ts';
+import { helpCommand } from '../../node/common/formats/command-text.ts';
 import { type ClusterKey, keyVariants } from '../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
@@ -30,8 +31,9 @@ export interface AnnouncerOptions {
 
 /** Each gasp is sent this many times: datagrams can be lost, and retries would be late. */
 const COPIES = 3;
-const REMEDY =
-  'set picket.cluster.keyFile on every board: see docs/operate/security.md, "Cluster key"';
+const remedy = (): string =>
+  'set picket.cluster.keyFile on every board: ' +
+  `see ${helpCommand('operate/security#cluster-key')}`;
 
 export class Announcer {
   private readonly options: AnnouncerOptions;
@@ -52,7 +54,7 @@ export class Announcer {
     const { servers } = this;
     if (servers.length < 2) return;
     if (clusterKey === undefined) {
-      log.warn(`the host agent cannot send dying gasps: ${REMEDY}`);
+      log.warn(`the host agent cannot send dying gasps: ${remedy()}`);
       return;
     }
     const addresses = servers.map(addressOf);
@@ -109,7 +111,7 @@ export class Announcer {
     const { clusterKey, timers, log } = this.options;
     if (incarnation === null || this.servers.length < 2) return;
     if (clusterKey === undefined || this.port === null) {
-      log.warn(`no dying gasp was sent for server ${incarnation.sid} (${reason}): ${REMEDY}`);
+      log.warn(`no dying gasp was sent for server ${incarnation.sid} (${reason}): ${remedy()}`);
       return;
     }
     const others = this.servers.filter(({ sid }) => sid !== incarnation.sid);

@@ -6,6 +6,7 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
+import { helpCommand } from '../../node/common/formats/command-text.ts';
 import { statOf } from '../../node/common/formats/optional-files.ts';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
@@ -167,7 +168,8 @@ export class ServerLauncher {
     const exitCause = code === null ? `on ${signal}` : `with code ${code}`;
     if (isPermanent) {
       log.warn(
-        `the server exited ${exitCause} and will not be restarted: see docs/reference/commands.md`,
+        `the server exited ${exitCause} and will not be restarted: ` +
+          `see ${helpCommand('reference/commands')}`,
       );
       return;
     }

@@ -3,7 +3,7 @@ import type { SignalName } from './signal.ts';
 
 const POWER_REMEDY = 'use a stronger power supply, and a short, thick cable';
 export const UPS_REMEDY = 'restore mains power, and check the UPS';
-export const DISK_REMEDY = 'replace the disk: see docs/operate/recovery.md, "Replacing a disk"';
+export const DISK_REMEDY = 'replace the disk: see picket help operate/recovery#replacing-a-disk';
 
 export const FAULT_REMEDIES: Readonly<Partial<Record<SignalName, string>>> = {
   heat: 'improve the cooling: check the fan, the heat sink and the airflow',
@@ -17,7 +17,7 @@ export const FAULT_REMEDIES: Readonly<Partial<Record<SignalName, string>>> = {
   link: 'check the cable, the switch port or the Wi-Fi connection',
   memory: 'stop other programs, or lower picket.tree.bytesMax',
   pauses: 'stop other programs, and check that the board does not swap',
-  flushes: 'see docs/troubleshooting.md, "A disk is slow or worn"',
+  flushes: 'see picket help troubleshooting#a-disk-is-slow-or-worn',
 };
 
 /**

@@ -14,7 +14,7 @@ const COUNTERS = 2 ** 32;
 export const EPOCH_MAX = 2 ** 21 - 1;
 
 export const EPOCH_REMEDY =
-  'copy the znodes to a new ensemble with a client; see docs/reference/limits.md';
+  'copy the znodes to a new ensemble with a client; see picket help reference/limits';
 
 /** Too few epochs to start an ensemble with: one bad day could use them up. */
 const EPOCH_RESERVE = 1000;

@@ -14,6 +14,7 @@ import { Findings, Settings } from '../../node/common/config/settings.ts';
 import { CAP_MS } from '../../node/core/zab/adaptive-timeout.ts';
 import { FOUR_LETTER_WORDS } from '../../node/server/admin/words/four-letter.ts';
 import { exitCodeTable } from '../../node/server/runtime/exit-codes.ts';
+import { messageFiles, topicsIn } from '../helpers/repository/help-topics.ts';
 import {
   anchorOf,
   blocksOf,
@@ -69,6 +70,17 @@ function brokenReferences({ text }: SourceFile): string[] {
   });
 }
 
+/** Pages that a message names as files, and topics that do not exist. */
+function wrongPointers(text: string): string[] {
+  // Prometheus expects a URL, and releases recognize backup.env by its exact text.
+  const messages = text.replace(/runbook_url: .*|# The default of picket init and join\..*/g, '');
+  const missing = topicsIn(messages).filter((topic) => {
+    const link = `docs/${topic.replace(/#|$/, '.md$&')}`;
+    return brokenLinks({ name: '', text: `[](${link})` }).length > 0;
+  });
+  return [...(messages.match(/\bdocs\/[\w$][^\s;]*|[\w/-]+\.md\b/g) ?? []), ...missing];
+}
+
 function sourcesIn(text: string): string[] {
   return text.match(/(?<=`)[\w/.-]+\.ts(?=`)/g) ?? [];
 }
@@ -108,6 +120,18 @@ describe('the manual', () => {
     const text =
       'see docs/operate/recovery.md, "Replacing a disk", docs/none.md and README.md, "None"';
     assert.deepEqual(brokenReferences({ name: '', text }), ['docs/none.md', 'README.md, "None"']);
+  });
+
+  // test/integration/cli/help.slow.ts also runs each command.
+  it('is named in messages only as picket help, with the full name of a topic', () => {
+    const wrong = messageFiles().flatMap((file) =>
+      wrongPointers(file.text).map((it) => `${file.name}: ${it}`),
+    );
+    assert.deepEqual(wrong, []);
+    const text = `see docs/troubleshooting.md; picket help operate/tls#stages. picket help recovery,
+      helpCommand('operate/tls#none') or helpCommand(topic)`;
+    const expected = ['docs/troubleshooting.md', 'recovery', 'operate/tls#none', 'topic'];
+    assert.deepEqual(wrongPointers(text), expected);
   });
 
   it('names only source files that exist', () => {

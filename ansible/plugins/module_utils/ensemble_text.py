@@ -75,7 +75,7 @@ def _leaderless(ensemble):
     return (
         f'{state} responded. They are electing a leader. A new ensemble waits for all voters, and '
         'servers with empty disks wait for a majority that has the data: '
-        'see docs/operate/recovery.md, "Replacing a disk".'
+        'see picket help operate/recovery#replacing-a-disk.'
     )
 
 

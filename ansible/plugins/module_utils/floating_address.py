@@ -19,5 +19,5 @@ def problem_of(address: str, router_id: str, persistence: bool) -> Optional[str]
     if persistence:
         return (f'picket_mqtt_persistence cannot be combined with {VARIABLE}: remove one. With '
                 "a floating address, other programs' retained messages and sessions are lost at "
-                'each move. See docs/use/mqtt-failover.md.')
+                'each move. See picket help use/mqtt-failover.')
     return None

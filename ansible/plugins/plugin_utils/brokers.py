@@ -49,7 +49,8 @@ def floating_address_of(brokers: Hosts, boards: Hosts) -> str:
 def url_of(brokers: Hosts, floating: str, cluster: Cluster) -> Optional[str]:
     if len(brokers) > 1 and not floating:
         raise Refusal(f'The group picket_broker has {listed(brokers)}: set {VARIABLE} to an unused '
-                      'address for them to share, or keep one host. See docs/use/mqtt-failover.md.')
+                      'address for them to share, or keep one host. '
+                      'See picket help use/mqtt-failover.')
     for name, variables in brokers.items():
         host = floating or _host_of(name, variables, cluster)
         port: Any = one_line(variables.get('picket_mqtt_port', 1883), 'picket_mqtt_port')

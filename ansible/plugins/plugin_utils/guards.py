@@ -176,7 +176,7 @@ def no_groups(cluster: Cluster) -> None:
     if any(key.startswith('group.') for each in cluster.veterans for key in each.found['settings']):
         raise Refusal(
             'With group lines in zoo.cfg, changing one voter at a time does not preserve the '
-            'quorum: change the membership manually; see docs/setups/reconfiguration.md.'
+            'quorum: change the membership manually; see picket help setups/reconfiguration.'
         )
 
 
@@ -254,12 +254,12 @@ def can_be_taken_over(cluster: Cluster) -> None:
 def can_be_given_back(cluster: Cluster) -> None:
     if cluster.in_force:
         raise Refusal('The members were changed by dynamic reconfiguration, which the former '
-                      'ZooKeeper servers cannot follow: see docs/setups/migration.md.')
+                      'ZooKeeper servers cannot follow: see picket help setups/migration.')
     for board in cluster.seen:
         if board.found['former'] != 'apache':
             raise Refusal(
                 f'{board} has no ZooKeeper server that is running or that picket.cluster.migrate '
-                'replaced. Start it, or migrate back manually; see docs/setups/migration.md.'
+                'replaced. Start it, or migrate back manually; see picket help setups/migration.'
             )
         theirs, ours = board.found['former_settings'], board.found['settings']
         if zoo_cfg.servers_of(theirs) != board.lines:
@@ -284,13 +284,13 @@ def _obstacles(found: dict, servers: int) -> list:
         return []
     obstacles = [
         f'Picket does not support {feature}; remove {key} first.' if feature in _LACKING else
-        f'this playbook does not migrate {feature} ({key}); see docs/setups/migration.md.'
+        f'this playbook does not migrate {feature} ({key}); see picket help setups/migration.'
         for key, value in found['settings'].items()
         for feature, pattern in {**_LACKING, **_MANUAL}.items()
         if re.fullmatch(pattern, f'{key}={value}', re.I)
     ]
     version = re.match(r'(\d+)\.(\d+)', found['server_version'] or '')
-    stopped = 'migrate with all servers stopped, as described in docs/setups/migration.md.'
+    stopped = 'migrate with all servers stopped; see picket help setups/migration.'
     if version and (int(version[1]), int(version[2])) < (3, 8):
         obstacles.append(f'ZooKeeper {version[0]} is older than 3.8; upgrade it, or {stopped}')
     if servers < 3 and not obstacles:

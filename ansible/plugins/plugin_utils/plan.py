@@ -154,7 +154,7 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
         'lost': _lost_servers(cluster),
         'warnings': _warnings(cluster, wish.goal) + [
             f'The data of {board} is not intact: {board.found["data_problem"]}. '
-            'See docs/operate/recovery.md.'
+            'See picket help operate/recovery.'
             for board in cluster.seen if board.found['data_problem']
         ],
     }
@@ -232,7 +232,7 @@ def _warnings(cluster: Cluster, goal: str) -> list:
         return []
     return [
         f'{listed(new)} have no data, and the other voters do not form a quorum. The servers will '
-        'be installed but will not serve: see docs/operate/recovery.md, "Data loss on a majority".'
+        'be installed but will not serve: see picket help operate/recovery#data-loss-on-a-majority.'
     ]
 
 

@@ -40,7 +40,7 @@ def unknown(servers: Hosts, brokers: Hosts, new: Collection[str]) -> Iterator[Ob
         if not (is_ours or close):
             continue
         owners = [name for name, variables in hosts.items() if variable in variables]
-        remedy = 'check its name in docs/reference/ansible.md.'
+        remedy = 'check its name: see picket help reference/ansible.'
         if close and _has_same_words(variable.lower(), close[0]):
             remedy = f'did you mean {close[0]}?'
         text = f'The unknown variable {variable} is set for {listed(owners)}: {remedy}'

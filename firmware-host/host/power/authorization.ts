@@ -1,4 +1,6 @@
 /** The authorization table for power commands. */
+
+import { helpCommand } from '../../../node/common/formats/command-text.ts';
 import type { PowerAction } from './protocol.ts';
 
 /**
@@ -23,7 +25,6 @@ const PERMISSIONS: Readonly<
 };
 
 const NO_KEY_PREFIX = 'Without picket.cluster.keyFile';
-const DOCS_HINT = 'see docs/hardware/host-agent.md, "Authorization"';
 
 export interface AuthorizationRequest {
   readonly requester: PowerRequester;
@@ -43,5 +44,5 @@ export function denialReason(request: AuthorizationRequest): string | null {
   return hasKey
     ? `The host agent of board ${ownSid} does not accept this command for board ${sid}.`
     : `${NO_KEY_PREFIX}, the host agent of board ${ownSid} cannot switch other boards: ` +
-        `${DOCS_HINT}.`;
+        `see ${helpCommand('hardware/host-agent#authorization')}.`;
 }

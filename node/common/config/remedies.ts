@@ -1,7 +1,7 @@
 /** The remedies and commands that depend on the kind of installation. */
 import path from 'node:path';
 import { Remedy, type Step } from '../../core/boards/remedy.ts';
-import { type CommandWords, picket } from '../formats/command-text.ts';
+import { type CommandWords, helpCommand, picket } from '../formats/command-text.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { CONFIG_DEFAULT } from './default-config.ts';
 
@@ -89,7 +89,7 @@ export function rejoinRemedy(site: Site, isMember: boolean, own = site.installat
           setAside,
           'put the current server lines into its configuration, stop the server and run',
         ),
-        `then ${isMember ? 'start it' : 'add it: see docs/setups/reconfiguration.md'}`,
+        `then ${isMember ? 'start it' : `add it: see ${helpCommand('setups/reconfiguration')}`}`,
       );
   }
 }
@@ -135,7 +135,7 @@ function newCardRemedy(site: Site): Remedy {
   return {
     init: joinRemedy(site, true).after('install Picket on a new one, do not start it, and '),
     ansible: run(playbookCommand('site'), 'insert a new one, and run on the control node'),
-    manual: new Remedy('see docs/operate/recovery.md, "Replacing a disk"'),
+    manual: new Remedy(`see ${helpCommand('operate/recovery#replacing-a-disk')}`),
   }[site.installation];
 }
 

@@ -2,6 +2,8 @@
  * Reads secret files. A secret is stored in a separate file, never in zoo.cfg or a log. It is the
  * first non-empty line, trimmed, regardless of the file's encoding.
  */
+
+import { helpCommand } from '../formats/command-text.ts';
 import {
   decodeText,
   detectNonTextFormat,
@@ -63,7 +65,8 @@ export const CLUSTER_KEY: SecretFile = {
     'copy it from another server. If none has a key, generate it with: ' +
     'head -c 32 /dev/urandom | base64',
   replacement:
-    'do not edit the file, but rotate to a random key: see docs/operate/tls.md, "Rotating the key"',
+    'do not edit the file, but rotate to a random key: ' +
+    `see ${helpCommand('operate/tls#rotating-the-key')}`,
 };
 export const SECOND_CLUSTER_KEY: SecretFile = {
   ...CLUSTER_KEY,

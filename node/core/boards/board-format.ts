@@ -21,7 +21,7 @@ export const VOLATILE_VOTER_REASON = 'it votes, but a power loss erases its data
 export function explainVolatileStorage(subject: string, storage: string): Advice {
   return {
     reason: `${subject} is on ${storage}, so a power loss erases what is written there`,
-    remedy: 'move it to a disk: see docs/reference/storage.md, "Volatile storage"',
+    remedy: 'move it to a disk: see picket help reference/storage#volatile-storage',
   };
 }
 

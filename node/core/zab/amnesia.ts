@@ -36,7 +36,7 @@ import type { VoterList } from './voter-list.ts';
 export const NO_VOTE_WARNING =
   'this server has no vote: its disk is new or has lost acknowledged data. It regains the vote ' +
   'when the others commit a write. If they cannot, ' +
-  'see docs/operate/recovery.md, "Replacing a disk"';
+  'see picket help operate/recovery#replacing-a-disk';
 
 export const AWAITING_ALL_SERVERS = 'a new ensemble waits for all its servers';
 

@@ -4,6 +4,7 @@
  */
 import net from 'node:net';
 import os from 'node:os';
+import { helpCommand } from '../../common/formats/command-text.ts';
 import { shellQuote } from '../../common/formats/shell-quote.ts';
 import { findInHostsFile } from '../../common/names/hosts-file.ts';
 import { listInterfaces } from '../../common/names/interfaces.ts';
@@ -84,8 +85,8 @@ export function explainOwnRename(rename: Rename): Diagnosis {
     return explain(
       'a new host name has renamed this board',
       `sudo hostnamectl set-hostname ${label} && ${announce}`,
-      'to keep the new name, or if this disk is a copy, see docs/troubleshooting.md, ' +
-        '"A board was renamed"',
+      'to keep the new name, or if this disk is a copy, ' +
+        `see ${helpCommand('troubleshooting#a-board-was-renamed')}`,
     );
   }
   if (stemOf(name) === stemOf(host))

@@ -3,7 +3,7 @@
 import path from 'node:path';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { recoverCommand, type Site, setAsideRemedy } from '../../common/config/remedies.ts';
-import { picket } from '../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../common/formats/command-text.ts';
 import { shellQuote } from '../../common/formats/shell-quote.ts';
 import type { Advice } from '../../core/boards/board-format.ts';
 import { type EnsembleView, isServingRole } from '../../core/boards/board-report.ts';
@@ -54,7 +54,9 @@ function explainRecovery({ sid, relation }: RivalServer, site: Site): Advice | n
       }
     : {
         reason: "this server's data belongs to an ensemble that a recovery has replaced",
-        remedy: 'stop this server, and see docs/operate/recovery.md, "When a lost board returns"',
+        remedy:
+          'stop this server, and ' +
+          `see ${helpCommand('operate/recovery#when-a-lost-board-returns')}`,
       };
 }
 
@@ -73,7 +75,7 @@ export function explainSplitBrain(
   const [ours, theirs] = [ownSids, rivals.map(({ sid }) => sid)].map((sids) =>
     formatServers([...new Set(sids)].sort((a, b) => a - b)),
   );
-  const reference = 'see docs/operate/recovery.md, "Split brain"';
+  const reference = `see ${helpCommand('operate/recovery#split-brain')}`;
   if (ids === ownId) {
     const sides = [ours, theirs].sort().join(', and of ');
     return {
@@ -115,8 +117,9 @@ export function explainNewcomer(
     : `${board} has started a new ensemble, as after picket init on a new card`;
   const when = hasQuorum
     ? 'On'
-    : 'If they are no quorum, or the new ensemble is intended, see docs/operate/joining.md, ' +
-      '"A new card or an old image". Once they have a leader, on';
+    : 'If they are no quorum, or the new ensemble is intended, ' +
+      `see ${helpCommand('operate/joining#a-new-card-or-an-old-image')}. ` +
+      'Once they have a leader, on';
   const remedy = steps.after(`keep the data of the other members. ${when} that board, `);
   return { reason, ...renderRemedy(remedy) };
 }

@@ -13,6 +13,7 @@
  * other's votes, or the lower version would give way in its next election.
  */
 
+import { helpCommand } from '../../common/formats/command-text.ts';
 import type { EnsembleReport, Succession } from '../../common/jute/ensemble-report.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import type { Input } from '../../core/zab/inputs.ts';
@@ -111,7 +112,7 @@ export class ForkWatch {
     return (
       `this server and server ${sid} have changed their members separately, so one of them was ` +
       'started from an old copy of its data; start any stopped members, and see ' +
-      'docs/operate/recovery.md, "Split brain"'
+      helpCommand('operate/recovery#split-brain')
     );
   }
 

@@ -1,6 +1,6 @@
 /** Storage errors. Each names the file, what was expected and the remedy. */
 
-import { picket } from '../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../common/formats/command-text.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
 import { detectFileSystem, lacksInodes } from './file-system.ts';
@@ -254,7 +254,7 @@ export class WritesDroppedError extends StorageError {
       'WritesDroppedError',
       `the disk does not store writes: ${file} still has its old contents`,
       'Worn-out SD cards become read-only in this way. Replace the disk: see ' +
-        'docs/operate/recovery.md, "Replacing a disk"',
+        helpCommand('operate/recovery#replacing-a-disk'),
     );
   }
 }

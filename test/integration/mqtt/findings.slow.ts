@@ -52,7 +52,10 @@ test('an expired certificate and an old backup reach the log, MQTT and the headl
     { code: 'backup', severity: 'warning' },
   ]);
   const log = server.process?.output ?? '';
-  assert.match(log, /"error".*Renewal.*needs attention: the certificate CN=old .* expired 10 days/);
+  assert.match(
+    log,
+    /"error".*tls#renewal.*needs attention: the certificate CN=old .* expired 10 days/,
+  );
   assert.match(log, /"warn".*needs attention: this board's latest backup is 5 d/);
   const { code, output } = await picketStatus(server.port);
   assert.equal(code, 0);

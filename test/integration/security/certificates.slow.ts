@@ -87,7 +87,7 @@ describe('picket check with stores', () => {
       ['warning', 'warning'],
     );
     for (const text of [checked, JSON.stringify(findings)])
-      assert.match(text, /revocation list.*Rotating the key/s);
+      assert.match(text, /revocation list.*tls#rotating-the-key/s);
   });
 
   it('accepts good stores, and a certificate with 31 days left', async () => {

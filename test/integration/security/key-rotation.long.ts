@@ -82,7 +82,7 @@ test('0.3.0 with a comment as its key upgrades, rolls back, and rotates to a rea
   const options = { release: RELEASES[2] ?? assert.fail(), keyText: '#Managed by Ansible\nsecret' };
   return withRollout(options, async (rollout) => {
     const warnings = () =>
-      rollout.ensemble.log(1, Number.POSITIVE_INFINITY).match(/Rotating the key/g)?.length;
+      rollout.ensemble.log(1, Number.POSITIVE_INFINITY).match(/tls#rotating-the-key/g)?.length;
     await rollout.moveThrough('accept');
     assert.equal(warnings(), 1);
     await rollout.moveThrough('prefer', 'require');

@@ -20,7 +20,7 @@ def check(program: str, settings: dict[str, str], is_new: bool) -> list[str]:
     problem = (f'{socket.gethostname()} keeps {" and ".join(found)} in memory, so a reboot erases '
                f'{lost}.')
     remedy = 'Turn off the overlay file system in raspi-config and reboot, or mount a disk there'
-    manual = 'see docs/reference/storage.md, "Volatile storage".'
+    manual = 'see picket help reference/storage#volatile-storage.'
     if is_new:
         raise system.Failure(f'{problem} {remedy}: {manual}')
     return [f'{problem} {"Move the data to a disk first" if has_data else remedy}: {manual}']

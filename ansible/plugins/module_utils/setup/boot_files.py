@@ -21,7 +21,7 @@ def edit(changes: Changes, name: str, edited: Callable[[str], str]) -> None:
     paths = _command_lines(directory) if name == 'cmdline.txt' else [f'{directory}/{name}']
     if not paths:
         changes.warn(f'has no cmdline.txt where {directory}/config.txt points. Set the kernel '
-                     'arguments from docs/reference/ansible.md in its boot loader.')
+                     'arguments in its boot loader: see picket help reference/ansible.')
     for path in map(os.path.realpath, paths):
         file = WantedFile(path, edited(durable.read_text(path)))
         if file.differs() and os.statvfs(path).f_flag & os.ST_RDONLY:

@@ -87,5 +87,5 @@ def _refuse_foreign_broker(foreign: Files) -> None:
         if found := ACCESS_KEY.search(text):
             raise Failure(f'{path} sets {found[1]}, so Mosquitto is already configured. Remove its '
                           'listener and access settings, or remove the host from the group '
-                          'picket_broker and set picket_mqtt_url. The manual steps in '
-                          'docs/use/mqtt-failover.md add failover to such a broker.')
+                          'picket_broker and set picket_mqtt_url. To add failover to such a '
+                          'broker by hand, see picket help use/mqtt-failover.')

@@ -24,7 +24,8 @@ picket_mqtt_anonymous: false
 # servers republish their state when they reconnect.
 picket_mqtt_persistence: false
 
-# An unused IPv4 address that moves between the hosts in picket_broker. See docs/use/mqtt-failover.md.
+# An unused IPv4 address that moves between the hosts in picket_broker.
+# See picket help use/mqtt-failover.
 picket_broker_floating_address: ""
 
 # The VRRP router ID, from 1 to 255 (default: the last number of the floating address).

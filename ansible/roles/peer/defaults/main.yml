@@ -1,7 +1,7 @@
 ---
 # The playbooks take the known variables from the roles' defaults, so a variable without a default
 # is declared in a comment. Those above the heading of the per-board variables must agree among the
-# hosts. See docs/reference/ansible.md.
+# hosts. See picket help reference/ansible.
 
 # Required. Prevents mixing up the boards of two ensembles. A reset prompts for this name.
 picket_name: ""

@@ -1,4 +1,6 @@
 /** The keys of automatic voters, and the settings that they require. */
+
+import { helpCommand } from '../../formats/command-text.ts';
 import type { PeerConfig, VotersConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 import { PICKET_KEYS, type PicketValues } from './picket-keys.ts';
@@ -34,7 +36,10 @@ export function checkSelfCare(settings: Settings, config: PeerConfig): void {
     config.mayStartEmpty && 'db.autocreate=false',
   ].filter((line) => line !== false);
   if (missing.length > 0) {
-    settings.problem(VOTERS_KEY, `also needs ${missing.join(' and ')} (docs/operate/joining.md)`);
+    settings.problem(
+      VOTERS_KEY,
+      `also needs ${missing.join(' and ')} (see ${helpCommand('operate/joining')})`,
+    );
   }
   if (config.groups.size > 0) {
     settings.problem(VOTERS_KEY, 'needs a majority quorum; remove the group.N and weight.N lines');

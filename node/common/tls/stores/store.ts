@@ -1,5 +1,6 @@
 /** The result type, errors and helpers shared by all key store formats. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { helpCommand } from '../../formats/command-text.ts';
 import { damaged, FormatError } from '../der.ts';
 
 export interface StoreContent {
@@ -13,7 +14,8 @@ export interface StoreContent {
 export const DERIVATIONS_MAX = 16;
 
 export const IGNORED_CRL =
-  'has a revocation list, which is ignored: see docs/operate/tls.md, "Revoking a certificate"';
+  'has a revocation list, which is ignored: ' +
+  `see ${helpCommand('operate/tls#revoking-a-certificate')}`;
 
 /** Large enough for a Java runtime's list of public CAs, which may be used as a trust store. */
 const ENTRIES_MAX = 1000;

@@ -1,5 +1,6 @@
 /** The cases in which OpenSSL does not trust a certificate although it is in the trust store. */
 import { X509Certificate } from 'node:crypto';
+import { helpCommand } from '../../formats/command-text.ts';
 import { Der, TAG } from '../der.ts';
 import { subjectName } from '../names.ts';
 import { parseCertificate } from './store.ts';
@@ -52,7 +53,8 @@ export function* trustWarnings(
         (it) => it !== authority && [authority.subject, authority.issuer].includes(it.subject),
       );
       const remedy = isCovered
-        ? 'another entry may still admit it: see docs/operate/tls.md, "Revoking a certificate"'
+        ? 'another entry may still admit it: ' +
+          `see ${helpCommand('operate/tls#revoking-a-certificate')}`
         : 'to trust it, replace the block with a plain CERTIFICATE';
       yield `marks ${name} as not trusted for ${usage}; ${remedy}`;
     }

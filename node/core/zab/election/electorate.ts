@@ -116,7 +116,7 @@ export class Electorate {
     const last = `this server last served in an ensemble with voters ${formatVoters(list)}`;
     const configured = `its zoo.cfg lists ${formatVoters(members.own)}`;
     const remedy = 'update zoo.cfg if it is outdated, or start more of the other servers';
-    const reference = 'docs/operate/recovery.md, "Permanent loss of quorum"';
+    const reference = 'picket help operate/recovery#permanent-loss-of-quorum';
     this.ctx.log('warn', `${last}, but ${configured}: waiting for a majority of both`);
     this.ctx.log('warn', `${remedy}; if they are lost, see ${reference}`);
   }

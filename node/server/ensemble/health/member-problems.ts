@@ -10,7 +10,7 @@ import {
   serverLinesRemedy,
   setAsideRemedy,
 } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import {
   formatCriticalDomain,
   formatServers,
@@ -188,7 +188,7 @@ function* servingProblems(reports: Reports): Findings {
     const remedy = obstacle
       ? Remedy.from(obstacle).on(sid)
       : `if this lasts, run ${picket('doctor')} on each board. ` +
-        'See docs/troubleshooting.md, "No leader"';
+        `See ${helpCommand('troubleshooting#no-leader')}`;
     const isPrivate = refusals !== undefined && sid !== reports.own?.askedSid;
     yield { ...finding('error', 'not-serving', text, remedy), ...(isPrivate && { isPrivate }) };
   }

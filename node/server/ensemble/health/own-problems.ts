@@ -1,7 +1,7 @@
 /** The problems that one server can find without asking another. */
 import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { formatAge } from '../../../core/boards/board-format.ts';
 import { type Finding, type Findings, finding } from '../../../core/boards/finding.ts';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
@@ -74,13 +74,13 @@ export function lowSpaceProblem(disk: DiskSpace): Finding | undefined {
 function* wearProblems({ wearPercent }: OwnFacts): Findings {
   if (wearPercent === null || wearPercent < WEAR_PERCENT_MAX) return;
   const text = `the journal's disk has used ${Math.round(wearPercent)} % of its endurance`;
-  const remedy = 'see docs/troubleshooting.md, "A disk is slow or worn"';
+  const remedy = `see ${helpCommand('troubleshooting#a-disk-is-slow-or-worn')}`;
   yield finding('warning', 'board', text, remedy);
 }
 
 function* backupProblems(own: BrdsResponse, { nowMs, uptimeMs }: OwnFacts): Findings {
   const { lastBackupSeconds: latest, lastExternalBackupSeconds: external } = own;
-  const remedy = `run ${picket('doctor')} here, or see docs/operate/backup.md, "Monitoring"`;
+  const remedy = `run ${picket('doctor')} here, or see ${helpCommand('operate/backup#monitoring')}`;
   if (latest === 0 && uptimeMs > FIRST_BACKUP_MS_MAX)
     yield finding('warning', 'backup', "this board's backup timer has taken no backup", remedy);
   const backups = { backup: latest, 'backup off its card': external };

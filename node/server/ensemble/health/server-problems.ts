@@ -2,7 +2,7 @@
 import { remedyForReason } from '../../../../firmware-host/signals/fault-remedies.ts';
 import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
 import { boardCommand, run, settingRemedy } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { explainVolatileStorage } from '../../../core/boards/board-format.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../../core/boards/failover-risks.ts';
@@ -20,9 +20,10 @@ import { groupByValue, type Reports, siteOf } from './reports.ts';
 const TREE_WARNING_SHARE = 0.8;
 const TREE_ERROR_SHARE = 0.95;
 const MIB = 1024 * 1024;
-const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/operate/recovery.md';
-const BROKER_LIMITS_REMEDY =
-  'see also docs/use/mqtt.md, "Turning the bridge on", for the limits of brokers';
+const damageRemedy = (): string =>
+  `until this is fixed, keep all servers running; see ${helpCommand('operate/recovery')}`;
+const brokerLimitsRemedy = (): string =>
+  `see also ${helpCommand('use/mqtt#turning-the-bridge-on')}, for the limits of brokers`;
 
 export function* serverProblems(reports: Reports): Findings {
   for (const board of reports.boards) yield* boardProblems(board, reports);
@@ -35,13 +36,14 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
   const view = reports.views.find(({ askedSid }) => askedSid === sid);
   const site = siteOf(reports, sid);
   if (catchUp !== undefined) {
-    const remedy = 'wait; see docs/reference/storage.md, "Catching up"';
+    const remedy = `wait; see ${helpCommand('reference/storage#catching-up')}`;
     yield finding('warning', 'not-serving', `server ${sid} is catching up: ${catchUp}`, remedy);
   }
   // A server that waits for a repair reports a more precise reason for not serving.
   if (dataProblem && view?.data?.state !== 'waiting')
-    yield finding('error', 'data', `server ${sid}: ${dataProblem}`, DAMAGE_REMEDY);
-  if (onRestart) yield finding('warning', 'data', formatRestartRisk(sid, onRestart), DAMAGE_REMEDY);
+    yield finding('error', 'data', `server ${sid}: ${dataProblem}`, damageRemedy());
+  if (onRestart)
+    yield finding('warning', 'data', formatRestartRisk(sid, onRestart), damageRemedy());
   if (board.volatileStorage) {
     const advice = explainVolatileStorage(`the data of server ${sid}`, board.volatileStorage);
     yield finding('warning', 'data-volatile', advice.reason, advice.remedy);
@@ -74,7 +76,7 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
     const [place, remedy] =
       key === BROKER_CERTIFICATE_KEY
         ? ['of the MQTT broker', 'renew it there, and reload the broker']
-        : [`in ${key} of server ${sid}`, 'renew it: see docs/operate/tls.md, "Renewal"'];
+        : [`in ${key} of server ${sid}`, `renew it: see ${helpCommand('operate/tls#renewal')}`];
     const text = `the certificate ${subject} ${place} ${formatExpiry(expiresAtMs - nowMs)}`;
     yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
   }
@@ -130,13 +132,13 @@ function* bridgeProblems({ bridges, leaderSid, views }: Reports): Findings {
     if (!retained?.reason) continue;
     const severity = retained.state === 'diverged' ? 'warning' : 'note';
     const text = `the MQTT ${describeRetained(retained)}`;
-    yield finding(severity, 'mqtt-retained', text, BROKER_LIMITS_REMEDY);
+    yield finding(severity, 'mqtt-retained', text, brokerLimitsRemedy());
   }
   for (const [reason, sids] of groupByValue(reasons)) {
     // If the bridge still publishes, the broker is up and only refuses some messages.
     const isUp = bridges.some((it) => sids.includes(it.sid) && it.state === 'publishing');
     const remedy = isUp
-      ? BROKER_LIMITS_REMEDY
+      ? brokerLimitsRemedy()
       : 'check that the broker runs; then check picket.mqtt.url, the login and the ACL';
     const text = `the MQTT bridge of ${formatServers(sids)} has a problem: ${reason}`;
     yield finding('error', 'mqtt', text, remedy);

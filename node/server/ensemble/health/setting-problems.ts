@@ -9,6 +9,7 @@ import {
   settingRemedy,
   upgradeRemedy,
 } from '../../../common/config/remedies.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { isServingRole } from '../../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
@@ -135,14 +136,14 @@ function* stageProblems(reports: Reports): Findings {
   const areAdjacent = Math.max(...stageIndexes) - Math.min(...stageIndexes) <= 1;
   const text = `the TLS stages differ: picket.cluster.tls is ${describe(stages)}${notes}`;
   const remedy = areAdjacent
-    ? 'finish the change: see docs/operate/tls.md, "Stages"'
+    ? `finish the change: see ${helpCommand('operate/tls#stages')}`
     : 'only adjacent stages of off, accept, prefer and require can connect; use the same one';
   yield finding(areAdjacent ? 'warning' : 'error', 'protection-differs', text, remedy);
 }
 
 function* linkProblems({ views, site }: Reports): Findings {
   for (const { askedSid, refusals = [] } of views) {
-    const remedy = 'see docs/reference/diagnostics.md, "Failed handshakes"';
+    const remedy = `see ${helpCommand('reference/diagnostics#failed-handshakes')}`;
     for (const it of refusals)
       yield finding('error', 'handshake', `server ${askedSid} ${it}`, remedy);
   }

@@ -1,5 +1,6 @@
 /** Explains in one line why a server in leader election is not serving. */
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { AWAITING_ALL_SERVERS } from '../../../core/zab/amnesia.ts';
 import { AMNESIAC_ZXID, type Notification } from '../../../core/zab/election/vote.ts';
@@ -93,8 +94,8 @@ function explainElectionDelay(
   if (!verifier.containsQuorum(new Set(reachableVoters.filter((voter) => !cannotVote(voter))))) {
     const voterNames = formatServers(reachableVoters.filter(cannotVote));
     return (
-      `${voterNames} cannot vote with a new or damaged dataDir (docs/operate/recovery.md, ` +
-      '"Data loss on a majority")'
+      `${voterNames} cannot vote with a new or damaged dataDir ` +
+      `(see ${helpCommand('operate/recovery#data-loss-on-a-majority')})`
     );
   }
   const reachable = new Set([sid, ...lastVotes.keys()]);

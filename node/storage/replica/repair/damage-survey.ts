@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { PeerConfig, ServerSpec } from '../../../common/config/peer-config.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { CborError } from '../../../common/formats/cbor.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { decodeFields } from '../../../common/jute/trailer.ts';
 import { membersIn } from '../../../core/zab/journal-record.ts';
 import { parseConfiguration } from '../../../core/zab/membership/parse-membership.ts';
@@ -44,7 +45,11 @@ export function isDamage(error: unknown): error is Damage {
 export function refuseRepair(disk: Disk, config: PeerConfig, damage: Damage): Error | null {
   if (config.mode === 'standalone' || isOnlyServer(disk, config)) {
     const reason = 'No other server has a copy of the data';
-    return new NotRepairedError(damage, reason, 'Restore a backup: see docs/operate/backup.md');
+    return new NotRepairedError(
+      damage,
+      reason,
+      `Restore a backup: see ${helpCommand('operate/backup')}`,
+    );
   }
   const obstacle = findObstacle(disk, config);
   if (!config.repair.isEnabled) {
@@ -55,7 +60,7 @@ export function refuseRepair(disk: Disk, config: PeerConfig, damage: Damage): Er
   if (obstacle === null) return null;
   // Setting the data aside would let the failing disk vote again.
   const remedy =
-    obstacle === TOO_MANY_REPAIRS ? 'See docs/operate/recovery.md, "Limits"' : damage.remedy;
+    obstacle === TOO_MANY_REPAIRS ? `See ${helpCommand('operate/recovery#limits')}` : damage.remedy;
   return new NotRepairedError(damage, `Not repaired: ${obstacle}`, remedy);
 }
 

@@ -27,7 +27,7 @@ export interface RepairRecord {
 
 const RECORD_NAME = 'repair';
 const FILE_HEADER =
-  '# This server is repairing its data, and has no vote: see docs/operate/recovery.md';
+  '# This server is repairing its data, and has no vote: see picket help operate/recovery';
 
 /** Also true for a damaged record, which must still keep the server from voting. */
 export function hasRepairRecord(disk: Disk, dirs: DataDirs): boolean {

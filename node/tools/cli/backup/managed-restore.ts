@@ -5,6 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { loadConfigFile } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { skipEpochs } from '../../../core/zab/leader/epoch-choice.ts';
@@ -291,7 +292,7 @@ export class ManagedRestore {
     if (lastEpoch < backup.epoch && minEpoch === undefined)
       print(
         'This board had no data from after the backup: ' +
-          'see docs/operate/backup.md, "Fencing tokens".',
+          `see ${helpCommand('operate/backup#fencing-tokens')}.`,
       );
   }
 

@@ -12,7 +12,7 @@ import { isMembershipKey } from '../../../common/config/membership.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { playbookCommand } from '../../../common/config/remedies.ts';
 import { decodeText, readFileBytes, readTextIfExists } from '../../../common/config/text-file.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { printableLines } from '../../../core/printable.ts';
 import { errorCode } from '../../../core/system-error.ts';
@@ -96,7 +96,7 @@ const ELSEWHERE = 'restore into an empty dataDir and dataLogDir; fencing tokens 
 
 const NO_FORMER_DATA = `
 This board has no data from after the backup. If the ensemble has been restored or recovered since
-then, repeat this command with --min-epoch: see docs/operate/backup.md, "Fencing tokens".`;
+then, repeat this command with --min-epoch: see ${helpCommand('operate/backup#fencing-tokens')}.`;
 
 export function runRestore(source: string | undefined, options: RestoreOptions): Promise<number> {
   return runTool('restore', async (progress) => {
@@ -251,7 +251,7 @@ function refuseJoinedBoard({ file, servers }: PeerConfig): void {
     "after picket join, the boards' server lines can differ, so a restore could split the ensemble",
     'Nothing was changed. Add --manage-services, which keeps the members. Or give all boards the ' +
       'same lines, and pass --new-ensemble. If no board has its data any more, add ' +
-      '--forget-members: see docs/operate/backup.md, "When all cards are lost"',
+      `--forget-members: see ${helpCommand('operate/backup#when-all-cards-are-lost')}`,
   );
 }
 

@@ -18,6 +18,7 @@ import {
   readConfigText,
 } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import {
   analyzeDomains,
   formatCriticalDomain,
@@ -41,7 +42,7 @@ import { powerWarnings } from './power-warnings.ts';
 
 const NO_CLUSTER_KEY_NOTE =
   'without picket.cluster.keyFile, the other servers are not notified immediately when a board ' +
-  'fails or its server hangs: see docs/reference/consistency.md, "Power failures"';
+  `fails or its server hangs: see ${helpCommand('reference/consistency#power-failures')}`;
 
 /** One element of `findings` in the JSON output. Some also have the fields of a `ProblemId`. */
 export interface CheckFinding {

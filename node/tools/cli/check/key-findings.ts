@@ -12,6 +12,7 @@ import {
   readSecret,
   SECOND_CLUSTER_KEY,
 } from '../../../common/config/secret-file.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import type { BrdsResponse } from '../../../server/admin/words/boards.ts';
 import { queryRunningServer } from '../../management/checks/running-server.ts';
@@ -32,8 +33,8 @@ export async function checkRunningKey({ config, settings }: ConfigReadResult): P
   settings.warn(
     CLUSTER_KEY.key,
     `${config.clusterKeyFile} is not the key that the running server uses${subject}. After a ` +
-      `restart, ${effect}; copy the file back from another board: see docs/operate/security.md, ` +
-      '"Cluster key"',
+      `restart, ${effect}; copy the file back from another board: ` +
+      `see ${helpCommand('operate/security#cluster-key')}`,
     isFatal ? { code: 'key-changed' } : undefined,
   );
 }

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { statOf } from '../../../common/formats/optional-files.ts';
 import { accessErrorCode } from '../../../storage/log/denied-access.ts';
 
@@ -24,7 +25,7 @@ export function powerWarnings(config: PeerConfig): string[] {
     const problem =
       'without picket.cluster.keyFile, a host agent cannot switch the power of another board';
     lines.push(
-      `${file}: picket.power: ${problem}: see docs/hardware/host-agent.md, "Authorization"`,
+      `${file}: picket.power: ${problem}: see ${helpCommand('hardware/host-agent#authorization')}`,
     );
   }
   for (const [sid, line] of power) {

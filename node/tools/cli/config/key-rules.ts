@@ -5,55 +5,45 @@ import { findKnownKey, nearestKnownKey } from '../../../common/config/keys/known
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { Findings, Settings } from '../../../common/config/settings.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { adoptSharedKeys } from '../setup/shared-keys.ts';
 
-type Procedure = readonly [
-  keys: RegExp,
-  page: string,
-  heading: string,
-  applies?: (config: PeerConfig) => boolean,
-];
+type Procedure = readonly [keys: RegExp, help: string, applies?: (config: PeerConfig) => boolean];
 
 /** Changed on one board at a time, these split the ensemble, lose data or lock root out. */
-export const PROCEDURES: readonly Procedure[] = [
+const PROCEDURES: readonly Procedure[] = [
   [
     /^(server|group|weight)\.|^(peerType|dynamicConfigFile|multiAddress\.enabled)$/,
-    'setups/reconfiguration.md',
-    'Changing the members',
+    helpCommand('setups/reconfiguration#changing-the-members'),
   ],
-  [/^clientPort(Address)?$/, 'setups/reconfiguration.md', 'Changing addresses'],
+  [/^clientPort(Address)?$/, helpCommand('setups/reconfiguration#changing-addresses')],
   [
     /^secureClientPort/,
-    'setups/reconfiguration.md',
-    'Changing addresses',
+    helpCommand('setups/reconfiguration#changing-addresses'),
     (it) => it.clientPort === 0,
   ],
-  [/^data(Log)?Dir$/, 'start/install.md', 'Changing the data directory'],
-  [/^picket\.cluster\.tls$/, 'operate/tls.md', 'Stages'],
-  [/^picket\.cluster\.\w+File$/, 'operate/tls.md', 'Rotating the key'],
-  [/^(sslQuorum|portUnification)$/, 'reference/security.md', "ZooKeeper's sslQuorum"],
+  [/^data(Log)?Dir$/, helpCommand('start/install#changing-the-data-directory')],
+  [/^picket\.cluster\.tls$/, helpCommand('operate/tls#stages')],
+  [/^picket\.cluster\.\w+File$/, helpCommand('operate/tls#rotating-the-key')],
+  [/^(sslQuorum|portUnification)$/, helpCommand('reference/security#zookeepers-sslquorum')],
   [
     /^ssl\.quorum\./,
-    'reference/security.md',
-    "ZooKeeper's sslQuorum",
+    helpCommand('reference/security#zookeepers-sslquorum'),
     (it) => it.quorumSecurity.sslQuorum,
   ],
-  [/^quorum\.auth\./, 'reference/security.md', 'SASL between servers'],
+  [/^quorum\.auth\./, helpCommand('reference/security#sasl-between-servers')],
   [
     /^picket\.sasl\.jaasFile$/,
-    'reference/security.md',
-    'SASL between servers',
+    helpCommand('reference/security#sasl-between-servers'),
     (it) => it.quorumSecurity.sasl !== 'off',
   ],
   [
     /^(reconfigEnabled|standaloneEnabled)$/,
-    'setups/reconfiguration.md',
-    'Enabling reconfiguration',
+    helpCommand('setups/reconfiguration#enabling-reconfiguration'),
   ],
-  [/^db\.autocreate$/, 'operate/joining.md', 'Enabling automatic voters'],
-  [/^DigestAuthenticationProvider\./, 'operate/security.md', 'Super user'],
+  [/^db\.autocreate$/, helpCommand('operate/joining#enabling-automatic-voters')],
+  [/^DigestAuthenticationProvider\./, helpCommand('operate/security#super-user')],
 ];
 
 const NO_SETTINGS = new Settings('', '', new Findings());
@@ -68,7 +58,9 @@ export function checkKey(
   if (known === undefined && !(isRemoval && settings.get(key) !== undefined)) {
     const nearest = nearestKnownKey(key);
     const hint =
-      nearest === undefined ? 'see docs/reference/configuration.md' : `did you mean ${nearest}?`;
+      nearest === undefined
+        ? `see ${helpCommand('reference/configuration')}`
+        : `did you mean ${nearest}?`;
     throw new CommandError(`${key} is not a Picket or ZooKeeper key; ${hint}`);
   }
   if (known?.status !== 'supported') {
@@ -77,11 +69,12 @@ export function checkKey(
     const hint = nearest === undefined ? '' : `; did you mean ${nearest}?`;
     throw new CommandError(`${key} has no effect: ${known?.note}${hint}`);
   }
-  for (const [keys, page, heading, applies] of PROCEDURES) {
+  for (const [keys, help, applies] of PROCEDURES) {
     if (!keys.test(key) || applies?.(config) === false) continue;
-    const command =
-      heading === 'Changing the members' ? `use ${picket('join')}, leave or members; ` : '';
-    throw new CommandError(`${key} needs a procedure: ${command}see docs/${page}, "${heading}"`);
+    const command = help.endsWith('#changing-the-members')
+      ? `use ${picket('join')}, leave or members; `
+      : '';
+    throw new CommandError(`${key} needs a procedure: ${command}see ${help}`);
   }
   if (isRemoval || !hasTrait(key, 'secret')) return;
   const remedy = key.startsWith('SASL')

@@ -5,7 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { listOrEmpty, statOf } from '../../../common/formats/optional-files.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { type Finding, type Findings, finding } from '../../../core/boards/finding.ts';
@@ -93,7 +93,8 @@ export function* accessFindings({ config, user, unit }: LocalServer): Findings {
     if (writable.some((it) => !path.relative(it, directory).startsWith('..'))) continue;
     const text = `the systemd unit does not allow the server to write to ${directory}`;
     const remedy =
-      'add it to ReadWritePaths: see docs/start/install.md, "Changing the data directory"';
+      'add it to ReadWritePaths: ' +
+      `see ${helpCommand('start/install#changing-the-data-directory')}`;
     yield finding('error', 'permissions', text, remedy);
   }
 }

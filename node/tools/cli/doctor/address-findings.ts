@@ -1,5 +1,6 @@
 /** Finds members that are not where their server line leads: renames and outdated addresses. */
 import net from 'node:net';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { readOrEmpty } from '../../../common/formats/optional-files.ts';
 import { findInHostsFile } from '../../../common/names/hosts-file.ts';
 import { findAddressesNear, isLinkLocal } from '../../../common/names/interfaces.ts';
@@ -79,7 +80,7 @@ export async function examineAddresses(
     const text = `server ${self.sid} is listed at ${pinned}, but this board has ${current}`;
     const remedy =
       'give the board that address again, and reserve it in the DHCP server, or see ' +
-      'docs/setups/reconfiguration.md, "Changing addresses"';
+      helpCommand('setups/reconfiguration#changing-addresses');
     findings.push(finding('error', 'own-address', text, remedy));
     explained.add(self.sid);
   }

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../../common/config/remedies.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { formatAge } from '../../../core/boards/board-format.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
@@ -27,7 +28,7 @@ import { listBackups } from '../backup/backup-names.ts';
 const RETRY = `sudo systemctl start ${BACKUP_UNIT}`;
 const REMEDY =
   'read journalctl -u picket-backup on that board, and take a backup. If it is to take no more ' +
-  'backups, see docs/operate/backup.md, "Monitoring"';
+  `backups, see ${helpCommand('operate/backup#monitoring')}`;
 const OWN_REMEDY = `read journalctl -u picket-backup, fix the cause, and run: ${RETRY}`;
 
 export function* backupFindings({ config, unit }: LocalServer, { views }: Survey): Findings {

@@ -14,7 +14,7 @@ import { traceReads } from '../../../../firmware-host/signals/kernel-files.ts';
 import { formatAction } from '../../../../firmware-host/signals/signal-format.ts';
 import type { RunProgram } from '../../../../firmware-host/signals/sources/vcgencmd.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { fieldOf } from '../../../common/formats/json.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
@@ -36,7 +36,8 @@ export interface BoardExamination extends BoardInspection {
   readonly sources: readonly SensorSource[];
 }
 
-const FAULT_REMEDY = 'fix that fault; the server then rejoins: see docs/hardware/sensors.md';
+const SENSORS_HELP = `see ${helpCommand('hardware/sensors')}`;
+const FAULT_REMEDY = `fix that fault; the server then rejoins: ${SENSORS_HELP}`;
 
 /** Without a configuration, uses the default fault policy and the root file system. */
 export async function examineBoard(config: PeerConfig | undefined): Promise<BoardExamination> {
@@ -87,7 +88,7 @@ export function* boardFindings(board: BoardInspection, local: LocalServer): Find
     const isSupply = it.signal === 'battery' || it.signal === 'mains';
     const mayNeedPolicy = it.action === 'observe' && (isSupply || it.signal === 'heat');
     const hint = mayNeedPolicy ? `; to see why it is only logged, run ${picket('board')}` : '';
-    const remedy = `${FAULT_REMEDIES[it.signal] ?? 'see docs/hardware/sensors.md'}${hint}`;
+    const remedy = `${FAULT_REMEDIES[it.signal] ?? SENSORS_HELP}${hint}`;
     if (it.signal === 'link') yield finding('error', 'link-down', it.reason, remedy);
     else {
       const text = `${it.reason}; if this persists, the server ${formatAction(it)}`;

@@ -10,6 +10,7 @@ import {
 } from '../../../common/config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import {
   type Finding,
   type FindingCode,
@@ -37,7 +38,8 @@ export function* configFindings({ config, findings, ownSid }: ConfigReadResult):
     const remedy =
       config.installation === 'manual'
         ? 'create dataDir or mount its disk, and write the server id into its myid file'
-        : 'mount its disk. If the data is lost, see docs/operate/recovery.md, "Replacing a disk"';
+        : 'mount its disk. If the data is lost, ' +
+          `see ${helpCommand('operate/recovery#replacing-a-disk')}`;
     const rating: Rating | null = isOwnSidMissing
       ? ['error', 'config', remedy]
       : rate(warning, config);

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { listOrEmpty, statOf } from '../../../common/formats/optional-files.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { formatVoters, parseVoterList } from '../../../core/zab/voter-list.ts';
@@ -27,10 +28,10 @@ import { verifyData } from '../log/verify.ts';
 const FREE_INODES_MIN = 4;
 const FULL_REMEDY =
   'delete other files there, but never the journal or snapshots, and start the server: see ' +
-  'docs/troubleshooting.md, "Disk full"';
+  helpCommand('troubleshooting#disk-full');
 export const READ_ONLY_REMEDY =
-  'look for disk errors in dmesg. If there are any, replace the disk (docs/operate/recovery.md, ' +
-  '"Replacing a disk"); otherwise mount it read-write';
+  'look for disk errors in dmesg. If there are any, replace the disk ' +
+  `(see ${helpCommand('operate/recovery#replacing-a-disk')}); otherwise mount it read-write`;
 
 export function* diskFindings({ config, user }: LocalServer): Findings {
   if (config.dataDir === '') return;

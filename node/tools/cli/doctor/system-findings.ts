@@ -4,6 +4,7 @@ import path from 'node:path';
 import { LOGIND_COMMAND, lacksLogind } from '../../../../firmware-host/host/power/logind.ts';
 import { findBlockDevice } from '../../../../firmware-host/signals/flash-device.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import {
   listOrEmpty,
   readOrEmpty,
@@ -14,7 +15,7 @@ import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { Remedy } from '../../../core/boards/remedy.ts';
 import { findDeviceNumber } from '../../../storage/log/file-system.ts';
 
-const PROFILE_MANUAL = 'see docs/troubleshooting.md, "Network settings lost after a power cut"';
+const PROFILE_HELP = helpCommand('troubleshooting#network-settings-lost-after-a-power-cut');
 /** A list item with a prefix length. Name servers have none, and routes start with a key. */
 const STATIC_ADDRESS = /^\s*- ["']?[\da-f.:]+\/\d+/im;
 
@@ -42,7 +43,7 @@ function* profileFindings(root: string): Findings {
     // Some file systems leave zeros instead.
     if (statOf(file)?.size === 0 || /^\0+$/.test(readOrEmpty(file))) {
       const text = `a network profile is empty, as after a power cut during boot: ${file}`;
-      const remedy = `delete it, and enter any lost settings again: ${PROFILE_MANUAL}`;
+      const remedy = `delete it, and enter any lost settings again: see ${PROFILE_HELP}`;
       yield finding('warning', 'network-profile', text, remedy);
     } else if (isRewritten) {
       yield* riskFindings(file);
@@ -60,7 +61,7 @@ function* riskFindings(file: string): Findings {
     const text =
       `a power cut can erase this board's ${isWifi ? 'Wi-Fi login' : 'static address'}, because ` +
       `at every boot NetworkManager rewrites ${file}`;
-    yield finding('warning', 'network-profile', text, `move it to a keyfile: ${PROFILE_MANUAL}`);
+    yield finding('warning', 'network-profile', text, `move it to a keyfile: see ${PROFILE_HELP}`);
   }
 }
 
@@ -80,7 +81,7 @@ function* cacheFindings(entry: string): Findings {
   // `y` forces flushes. The UAS driver ignores it, so `u` selects the other driver.
   const remedy =
     `unless the drive has no cache, add usb-storage.quirks=${id}:uy to the kernel's command ` +
-    'line: see docs/troubleshooting.md, "A USB disk gets no flushes"';
+    `line: see ${helpCommand('troubleshooting#a-usb-disk-gets-no-flushes')}`;
   yield finding('warning', 'no-flushes', text, remedy);
 }
 

@@ -1,6 +1,7 @@
 /** Finds Wi-Fi power saving on the interfaces that carry the traffic between servers. */
 import fs from 'node:fs';
 import os from 'node:os';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { outputOf } from '../../management/board/local-server.ts';
@@ -13,7 +14,7 @@ export function* wifiFindings({ members }: Survey): Findings {
       const text = `Wi-Fi power saving is on for ${name}, which delays writes and failovers`;
       const remedy =
         `sudo iw dev ${shellQuote(name)} set power_save off; to keep it off after a reboot, see ` +
-        'docs/troubleshooting.md, "Wi-Fi power saving"';
+        helpCommand('troubleshooting#wi-fi-power-saving');
       yield finding('warning', 'wifi-power-save', text, remedy);
     } else if (state === '' && fs.existsSync(`/sys/class/net/${name}/phy80211`)) {
       const text = `Wi-Fi power saving on ${name} was not checked, because iw is missing or failed`;

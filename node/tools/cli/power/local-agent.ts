@@ -12,7 +12,7 @@ import {
 import { needsFullAgent } from '../../../common/config/keys/host-keys.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { settingRemedy } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import { LocalLink, localAddress } from '../../../server/net/local/local-link.ts';
@@ -55,7 +55,7 @@ function explainConnectError(code: string, config: PeerConfig): Error {
       const remedy = settingRemedy(config, 'picket.host.agent=always', 'here');
       return new Error(
         'this board has no picket.power.N setting, so its full host agent is off; add the relays ' +
-          `(docs/hardware/host-agent.md), or to use those of other boards, ${remedy}`,
+          `(see ${helpCommand('hardware/host-agent')}), or to use those of other boards, ${remedy}`,
       );
     }
     const command = `${picket('host')} ${shellQuote(file)}`;

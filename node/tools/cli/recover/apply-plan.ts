@@ -10,6 +10,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { type EnsembleId, isEnsembleIdText } from '../../../core/zab/identity.ts';
 import type { JournalRecord } from '../../../core/zab/journal-record.ts';
@@ -61,7 +62,7 @@ export function readPlan(dataDir: string): RecoveryPlan | null {
   if (!fs.existsSync(file)) return null;
   const plan = decodePlan(fs.readFileSync(file, 'utf8'));
   if (plan !== null) return plan;
-  const remedy = 'See docs/operate/recovery.md, "Undoing a recovery"';
+  const remedy = `See ${helpCommand('operate/recovery#undoing-a-recovery')}`;
   throw new StorageError('RecoveryPlanError', `${file} is not a valid recovery plan`, remedy);
 }
 

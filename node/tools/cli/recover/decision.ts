@@ -10,7 +10,7 @@
  * like any server with a new disk (core/zab/amnesia.ts).
  */
 
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { invariant } from '../../../core/invariant.ts';
 import { skipEpochs } from '../../../core/zab/leader/epoch-choice.ts';
@@ -145,7 +145,8 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const ranked = rank(all, known.inForce);
   const [best] = ranked;
   if (best === undefined) {
-    const remedy = 'Start any other survivors. If there are none, see docs/operate/backup.md';
+    const help = helpCommand('operate/backup');
+    const remedy = `Start any other survivors. If there are none, see ${help}`;
     return refuse('no reachable server has usable data', remedy);
   }
   if (best !== own) {
@@ -329,7 +330,8 @@ export function planJoin(
   const listed = configuration === null ? undefined : findServer(configuration, own.sid);
   if (configuration === null || listed === undefined) {
     const remedy =
-      'Keep it stopped. To add it again, see docs/operate/recovery.md, "When a lost board returns"';
+      'Keep it stopped. To add it again, ' +
+      `see ${helpCommand('operate/recovery#when-a-lost-board-returns')}`;
     return refuse(`${formatServers(sids)} recovered the ensemble without this server`, remedy);
   }
   const isPending = recovered.every(({ recovery }) => recovery?.isPending);

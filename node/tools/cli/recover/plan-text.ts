@@ -1,7 +1,7 @@
 /** What `picket recover` prints: the servers, the plan with its risks, and the next steps. */
 
 import { boardCommand, playbookCommand, type Site } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { findServer, type Membership } from '../../../core/zab/membership/configuration.ts';
 import { parseVoterList } from '../../../core/zab/voter-list.ts';
@@ -105,7 +105,7 @@ export function nextStepLines(
   const addBoards = {
     init: `To add boards, run: ${boardCommand(site, 'invite')}`,
     ansible: `Replace the lost boards in the inventory, and run: ${playbookCommand('reconfigure')}`,
-    manual: 'Add servers: see docs/setups/reconfiguration.md',
+    manual: `Add servers: see ${helpCommand('setups/reconfiguration')}`,
   }[site.installation];
   const growth =
     observer === undefined

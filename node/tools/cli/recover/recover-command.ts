@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { loadConfigFile } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { ROLES_ARE_AUTOMATIC } from '../../../core/boards/self-care-format.ts';
 import { printableLines } from '../../../core/printable.ts';
@@ -183,7 +183,7 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
       `server ${running.sid} still has newer data. Run ${picket('status')} on its board.`,
     );
   if (running !== undefined) {
-    const remedy = 'See docs/operate/recovery.md, "Undoing a recovery"';
+    const remedy = `See ${helpCommand('operate/recovery#undoing-a-recovery')}`;
     return refuse(`server ${running.sid} still runs the recovered ensemble. ${remedy}.`);
   }
   const unchecked = explainUnchecked(lookupErrors);
@@ -333,7 +333,8 @@ async function resume(
     .map(({ sid }) => sid)
     .filter((sid) => removed.some((it) => it.sid === sid));
   if (returned.length > 0) {
-    const remedy = 'Switch those boards off, or see docs/operate/recovery.md, "Undoing a recovery"';
+    const help = helpCommand('operate/recovery#undoing-a-recovery');
+    const remedy = `Switch those boards off, or see ${help}`;
     return refuse(`the plan leaves out ${formatServers(returned)}, now running again. ${remedy}.`);
   }
   return await finish(config, plan, findUnrecoveredSids({ survivors }, plan.ensembleId), flags);

@@ -1,6 +1,7 @@
 /** Finds out, before a server is stopped, whether the installed version would start. */
 import { ConfigError, formatProblem } from '../../../common/config/config-error.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { isServingRole } from '../../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../../core/boards/cluster-tls.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -56,7 +57,7 @@ async function findStageConflict(board: LocalBoard, config: PeerConfig): Promise
   if (other === undefined) return [];
   return [
     `picket.cluster.tls is ${config.clusterTls}, which does not work with ${other.clusterTls} on ` +
-      `server ${other.sid}; change one stage at a time: see docs/operate/tls.md`,
+      `server ${other.sid}; change one stage at a time: see ${helpCommand('operate/tls')}`,
   ];
 }
 

@@ -177,9 +177,11 @@ function fitToWidth(text: string, width: number): string {
   return text.length <= width ? text.padEnd(width) : `${text.slice(0, width - 1)}…`;
 }
 
-/** Word-wraps and indents the text. A word that is longer than a line is split. */
+/** Word-wraps and indents the text. Splits a word or a `picket help` only if no line holds it. */
 function wrapText(text: string, indent: string): string[] {
   const width = COLUMNS_MAX - indent.length;
-  const lines = text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)|\\S{${width}}`, 'gu')) ?? [];
+  const words = `\\S.{0,${width - 1}}(?=\\s|$)`;
+  const pattern = `${words}(?<! (?:npx|node|help))(?! help )|${words}|\\S{${width}}`;
+  const lines = text.match(new RegExp(pattern, 'gu')) ?? [];
   return lines.map((line) => `${indent}${line.trimEnd()}`);
 }

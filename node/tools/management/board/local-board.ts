@@ -17,6 +17,7 @@ import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../../common/config/remedies.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
 import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { realPath } from '../../../common/formats/optional-files.ts';
 import { escapePropertyValue } from '../../../common/formats/property-value.ts';
 import { isAnyAddress, isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
@@ -85,7 +86,8 @@ const PLAYBOOK_REMEDIES: Readonly<Record<string, readonly string[]>> = {
   ],
   config: [
     'In the inventory, change picket_settings, such as {"maxClientCnxns": 200}, or the key\'s own',
-    'variable, such as picket_page or picket_voters (see docs/reference/ansible.md), and run:',
+    `variable, such as picket_page or picket_voters (see ${helpCommand('reference/ansible')}),`,
+    'and run:',
     `  ${playbookCommand('site')}`,
     "To unset a key outside the playbooks' block, delete its line on each board, and run there:",
     '  sudo picket restart',

@@ -5,7 +5,7 @@
 import { formatHostPort } from '../../../client/session/connect-string.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { clientAddressOf, isAnyAddress } from '../../../core/zab/membership/client-address.ts';
 import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../../server/ensemble/member-queries.ts';
@@ -33,7 +33,7 @@ export function describeReplacement(config: PeerConfig): string[] {
   return [
     `To replace a member, run sudo picket invite on another one, and here: ${join}`,
     `If Ansible manages the ensemble, run instead: ${site}`,
-    'After a manual setup, see docs/operate/recovery.md, "Replacing a disk".',
+    `After a manual setup, see ${helpCommand('operate/recovery#replacing-a-disk')}.`,
   ];
 }
 

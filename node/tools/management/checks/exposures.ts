@@ -18,6 +18,7 @@ import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { playbookCommand, type Site, settingRemedy } from '../../../common/config/remedies.ts';
 import { listSecretFiles } from '../../../common/config/secret-checks.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { keyStoreFiles } from '../../../common/tls/stores/split-store.ts';
@@ -47,14 +48,15 @@ export function listExposures({ config, ownSid }: ConfigReadResult): Exposure[] 
 
 export function exposureLines(exposures: readonly Exposure[]): string[] {
   if (exposures.length === 0) return ['security: nothing is left open to other machines'];
-  const heading = 'security: still open (see docs/operate/security.md, "Hardening checklist"):';
+  const help = helpCommand('operate/security#hardening-checklist');
+  const heading = `security: still open (see ${help}):`;
   return [heading, ...exposures.map(({ text }) => `  ${text}`)];
 }
 
 export function clusterTlsRemedy({ installation }: Site): string {
   return installation === 'ansible'
     ? `set picket_cluster_tls=require in the inventory, and run: ${playbookCommand('secure')}`
-    : 'raise picket.cluster.tls to require: see docs/operate/tls.md, "Stages"';
+    : `raise picket.cluster.tls to require: see ${helpCommand('operate/tls#stages')}`;
 }
 
 function* serverLinks(config: PeerConfig): Exposures {
@@ -63,7 +65,7 @@ function* serverLinks(config: PeerConfig): Exposures {
     const remedy =
       config.installation === 'ansible'
         ? `finish the rotation: ${playbookCommand('secure')}`
-        : 'finish the rotation: see docs/operate/tls.md, "Rotating the key"';
+        : `finish the rotation: see ${helpCommand('operate/tls#rotating-the-key')}`;
     yield ['second-key', 'a second cluster key is accepted', remedy];
   }
   const isReachable = config.quorumListenOnAllIps || servers.some(({ host }) => isRemote(host));
@@ -135,8 +137,8 @@ function loginRemedy(config: PeerConfig): string {
 /** TLS needs certificates on the boards and the clients, so no single command turns it on. */
 function clientTlsGuide({ installation }: Site): string {
   return installation === 'ansible'
-    ? 'see docs/setups/ansible.md, "Client TLS"'
-    : 'see docs/operate/tls.md, "TLS for clients"';
+    ? `see ${helpCommand('setups/ansible#client-tls')}`
+    : `see ${helpCommand('operate/tls#tls-for-clients')}`;
 }
 
 function* httpPorts(config: PeerConfig): Exposures {

@@ -11,7 +11,7 @@ import { locationKey, type TlsConfig } from '../../../common/config/keys/tls-key
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import type { Settings } from '../../../common/config/settings.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { loadCredentials, type TlsMaterial } from '../../../common/tls/credentials.ts';
 import { explainHostMismatch, explainValidity } from '../../../common/tls/explain.ts';
 import { matchesHost, subjectName } from '../../../common/tls/names.ts';
@@ -135,7 +135,7 @@ function checkDates(settings: Settings, key: string, certificate: X509Certificat
   const invalid = explainValidity([certificate], nowMs);
   if (isExpiring(expiresAtMs, nowMs)) {
     const problem =
-      invalid ?? `${formatExpiry(expiresAtMs - nowMs)}: see docs/operate/tls.md, "Renewal"`;
+      invalid ?? `${formatExpiry(expiresAtMs - nowMs)}: see ${helpCommand('operate/tls#renewal')}`;
     settings.warn(key, `${subject} ${problem}`, { code: 'certificate-expiry', expiresAtMs });
   } else if (invalid !== undefined) {
     settings.warn(key, `${subject} ${invalid}`);

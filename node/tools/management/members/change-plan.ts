@@ -4,7 +4,7 @@
  */
 
 import { memberLines, replaceCommand } from '../../../common/config/members-in-force.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import {
   analyzeDomains,
   type Domains,
@@ -170,7 +170,8 @@ function checkJoiningServer(
   const hasSameServerLine =
     listed !== undefined && formatServerLine(listed) === formatServerLine(joining);
   if (hasSameServerLine) {
-    const remedy = 'for a new board or disk, see docs/operate/recovery.md, "Replacing a disk"';
+    const help = helpCommand('operate/recovery#replacing-a-disk');
+    const remedy = `for a new board or disk, see ${help}`;
     throw new CommandError(`server ${sid} already has this line; ${remedy}`);
   }
   if (listed !== undefined && sid !== leaving)

@@ -8,7 +8,7 @@ import { type Client, isError } from '../../../client/library/index.ts';
 import { formatHostPort } from '../../../client/session/connect-string.ts';
 import type { Endpoint } from '../../../client/session/transport.ts';
 import { memberLines } from '../../../common/config/members-in-force.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import type { Configuration, Membership } from '../../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
@@ -97,7 +97,8 @@ export class EnsembleAccess extends MemberQueries {
       throw new CommandError(
         `${server} does not accept this board's super-login as the super user`,
         ExitCode.denied,
-        'Compare the boards with sudo picket doctor; see docs/operate/security.md, "Super user"',
+        'Compare the boards with sudo picket doctor; ' +
+          `see ${helpCommand('operate/security#super-user')}`,
       );
     } finally {
       await client.close();

@@ -7,7 +7,7 @@ export interface Rule {
   readonly alert?: string;
   readonly expr: string;
   readonly for?: string;
-  readonly annotations?: { readonly runbook_url: string };
+  readonly annotations?: { readonly description: string; readonly runbook_url: string };
 }
 
 interface Dashboard {

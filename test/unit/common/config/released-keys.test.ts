@@ -12,7 +12,10 @@ import { readConfig } from '../../../../node/common/config/load-config.ts';
 import { isRefusedIfNew } from '../../../../node/tools/management/checks/judge.ts';
 import { readFile } from '../../../helpers/repository/source-files.ts';
 
-const FIXTURE = readFile('test/fixtures/keys-0.7.0.txt').text.replace(/^(#.*)?\n/gm, '');
+const FIXTURE = readFile('test/fixtures/keys-0.7.0.txt')
+  .text.replace(/^(#.*)?\n/gm, '')
+  // 0.7.0 named the manual's pages as files.
+  .replace(/docs\/(\S+)\.md/g, 'see picket help $1');
 const FIELDS = new Set(FIXTURE.match(/(?<=^ {2})\S+(?= = )/gm));
 const TRAITS = `reloaded local defaultOnly perServer file secret secretFile clusterKeyFile freeText
   linkProtection access risky`.split(/\s+/) as Parameters<typeof hasTrait>[1][];

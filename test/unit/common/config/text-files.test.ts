@@ -136,7 +136,7 @@ test('a header stays the secret, with a warning that names the remedy', () => {
   ]) {
     const key = readSecret(write('key', text), CLUSTER_KEY);
     assert.equal(key.text, text.split('\n')[0]);
-    assert.match(key.warning ?? '', /guess.*"Rotating the key"/, text);
+    assert.match(key.warning ?? '', /guess.*tls#rotating-the-key/, text);
     assert.match(readSecret(write('pw', text), MQTT_PASSWORD).warning ?? '', /guess.*first line$/);
   }
 });
@@ -148,7 +148,7 @@ test('a binary key is guessable if it is a key store or zeros, but not if it is 
   for (const hex of [pkcs12, jks, '00'.repeat(44), 'ff'.repeat(44)]) {
     const { isGuessable, warning = '' } = read(hex);
     assert.ok(isGuessable, hex);
-    assert.match(warning, /guess.*"Rotating the key"/);
+    assert.match(warning, /guess.*tls#rotating-the-key/);
   }
   assert.equal(read(pkcs12).text, Buffer.from(pkcs12.slice(0, -4), 'hex').toString());
   assert.equal(read('9f0d00c3281be280a1ff7f0410fe33908877aa01').isGuessable, false);

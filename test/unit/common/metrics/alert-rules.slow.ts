@@ -129,7 +129,9 @@ describe('the alert rules', () => {
     );
     const shipped = RULES.flatMap(({ alert, annotations, for: delay }) => {
       const page = path.basename(annotations?.runbook_url ?? '');
-      return alert === undefined ? [] : `[\`${alert}\`](../${page}) ${delay}`;
+      if (alert === undefined) return [];
+      assert.equal(annotations?.description, `See picket help ${page.replace('.md', '')}`);
+      return `[\`${alert}\`](../${page}) ${delay}`;
     });
     assert.deepEqual(listed, shipped);
   });

@@ -13,7 +13,7 @@ import { privateSettings } from '../../../../node/common/config/private-settings
 import { ExitCode } from '../../../../node/server/runtime/exit-codes.ts';
 import { isKeyReplaced } from '../../../../node/tools/cli/check/key-findings.ts';
 import { describeOthers } from '../../../../node/tools/cli/config/comparison.ts';
-import { checkKey, PROCEDURES } from '../../../../node/tools/cli/config/key-rules.ts';
+import { checkKey } from '../../../../node/tools/cli/config/key-rules.ts';
 import { validate } from '../../../../node/tools/cli/config/validation.ts';
 import { setLines } from '../../../../node/tools/management/board/config-editor.ts';
 import { LocalBoard } from '../../../../node/tools/management/board/local-board.ts';
@@ -55,9 +55,7 @@ test('a key that needs a procedure is refused with a section of the manual', () 
     sslQuorum standaloneEnabled db.autocreate DigestAuthenticationProvider.superDigest`;
   for (const key of keys.split(/\s+/))
     for (const isRemoval of [false, true])
-      assert.throws(() => checkKey(key, isRemoval, read()), /needs a procedure/, key);
-  for (const [, page, heading] of PROCEDURES)
-    assert.ok(readFile(`docs/${page}`).text.includes(`## ${heading}\n`), heading);
+      assert.throws(() => checkKey(key, isRemoval, read()), /procedure: .* help \S+#/, key);
   assert.throws(() => checkKey('picket.mqtt.ulr', false, read()), /did you mean picket.mqtt.url/);
   assert.throws(() => checkKey('snapCount', false, read()), /has no effect/);
   assert.throws(() => checkKey('ssl.keyStore.password', false, read()), /passwordPath=-/);

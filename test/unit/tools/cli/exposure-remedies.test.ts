@@ -22,7 +22,7 @@ test('with Ansible, settings go into the inventory', () => {
   const text = summary('# BEGIN picket.cluster');
   assert.match(text, /user add .*sessionRequireClientSASLAuth.* picket.cluster.site$/m);
   assert.match(text, /picket_cluster_tls=require .* picket.cluster.secure$/m);
-  assert.doesNotMatch(text, /config set|tls\.md/);
+  assert.doesNotMatch(text, /config set|operate\/tls/);
 });
 
 test("with Ansible, failure domains have the names of the inventory's variables", () => {

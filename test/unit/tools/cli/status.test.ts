@@ -55,6 +55,19 @@ describe('picket status output', () => {
     );
   });
 
+  it('keeps a help command on one line, and loses no word of one that is too long', () => {
+    const assessment = assess(status(), new Map(), status().timeMs);
+    const wrap = (text: string): string[] =>
+      statusLines(assessment.status, { ...judge(assessment), text }, 1);
+    const command = 'npx picket help operate/recovery#replacing-a-disk';
+    for (let length = 1; length < 80; length++) {
+      const lines = wrap(`${'x'.repeat(length)} see ${command}`);
+      assert.ok(lines.join('\n').includes(command), lines.join('\n'));
+    }
+    const long = `node /${'x'.repeat(70)} help operate/recovery`;
+    assert.ok(wrap(long).join(' ').includes(long));
+  });
+
   it('is degraded while an observer is too far behind', () => {
     const observer = board(4, { role: 'observing', isObserver: true, catchUp: LAGGING });
     const boards = [board(1), board(2, { role: 'leading' }), board(3), observer];
@@ -166,7 +179,7 @@ describe('picket status output', () => {
       'Error: server 3 (board3.local) is offline.',
       '  Remedy: check its power and network, and run there:',
       '    sudo picket doctor',
-      '  if its card is dead, see docs/operate/recovery.md, "Replacing a disk".',
+      '  if its card is dead, see picket help operate/recovery#replacing-a-disk.',
     ]);
     assert.match(
       lines.join(' '),
