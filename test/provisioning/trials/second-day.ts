@@ -76,7 +76,7 @@ describe('boards with the choices of init', () => {
   it('keep their file if a setting cannot work', async () => {
     const before = await second.sh('cat /etc/picket/zoo.cfg');
     const set = (setting: string) => second.shAsUser(`sudo picket config set ${setting}`);
-    await assert.rejects(set('dataDir=/srv'), /Changing the data directory|package\.md/);
+    await assert.rejects(set('dataDir=/srv'), /picket help start\/install#changing-the-data/);
     // Only the start shows that the service cannot see this file.
     await second.sh(`echo secret >/srv/password; mkdir /run/systemd/system/picket.service.d
       printf '[Service]\\nInaccessiblePaths=/srv\\n' >/run/systemd/system/picket.service.d/srv.conf
@@ -142,7 +142,7 @@ describe('boards with the choices of init', () => {
     const [unpack = '', restore = ''] = commandsOf('when-all-cards-are-lost');
     await first.shAsUser(unpack);
     const withMembers = restore.replace(' --forget-members', '');
-    await assert.rejects(first.shAsUser(withMembers), /--forget-members.*When all cards are lost/);
+    await assert.rejects(first.shAsUser(withMembers), /--forget-members.*#when-all-cards-are-lost/);
     await withInvitation(second, 'sudo picket init', async () => {
       await assert.rejects(first.shAsUser(restore), /leave --local there/);
     });

@@ -3,7 +3,7 @@
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { loadConfigFile, readConfigText } from '../../../common/config/load-config.ts';
 import { rejoinRemedy } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { isServingRole } from '../../../core/boards/board-report.ts';
 import { SID_MAX } from '../../../core/tree/sessions/session-id-generator.ts';
 import { isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
@@ -39,7 +39,7 @@ export type Secrets = Pick<Offer, 'clusterKey' | 'superLogin'>;
 const LEADER_TIMEOUT_MS = 5000;
 /** Also in the lines that a command has commented out, since other files may still list that id. */
 const USED_ID = /^(?:# Before picket \w+: )?(?:server|picket\.domain|picket\.power)\.(\d+)/gm;
-const ROTATION_REMEDY = 'finish it first (docs/operate/tls.md, "Rotating the key")';
+const ROTATION_REMEDY = `finish it first (see ${helpCommand('operate/tls#rotating-the-key')})`;
 
 /** Throws unless this board has all that an invitation needs. */
 export function readSecrets(board: LocalBoard): Secrets {
@@ -59,7 +59,7 @@ export function readSecrets(board: LocalBoard): Secrets {
   ].filter(Boolean);
   if (missing.length > 0)
     throw new CommandError(
-      `every member first needs ${missing.join(', ')}; see docs/operate/joining.md`,
+      `every member first needs ${missing.join(', ')}; see ${helpCommand('operate/joining')}`,
     );
   if (config.secondClusterKeyFile !== undefined)
     throw new CommandError(`a key rotation is in progress; ${ROTATION_REMEDY}`, ExitCode.rejected);
@@ -87,7 +87,7 @@ export async function updateMembers(
       'the ensemble has no quorum; picket status on a member shows the missing voters',
       ExitCode.noQuorum,
       `Start them. If their data is lost, run ${picket('recover')} on a surviving board ` +
-        '(docs/operate/recovery.md), and then join without --replace',
+        `(see ${helpCommand('operate/recovery')}), and then join without --replace`,
     );
   }
   const { current, leader } = await (await accessEnsemble(board)).findLeader();

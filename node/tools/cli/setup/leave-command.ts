@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { Endpoint } from '../../../client/session/transport.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
-import { picket } from '../../../common/formats/command-text.ts';
+import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { isServingRole } from '../../../core/boards/board-report.ts';
 import { invariant } from '../../../core/invariant.ts';
 import {
@@ -77,7 +77,7 @@ export function runLeave(options: LeaveOptions): Promise<number> {
     print(
       'This board has left. Its server is stopped, and its secrets are deleted.',
       'Only a key rotation and a new super user revoke copies of them: ' +
-        'see docs/operate/joining.md.',
+        `see ${helpCommand('operate/joining')}.`,
       ...lines,
     );
   });
@@ -115,7 +115,7 @@ async function removeMember(board: LocalBoard, isForced: boolean): Promise<strin
   }
   if (!config.reconfigEnabled || board.superLogin === undefined) {
     const problem = `this needs reconfigEnabled=true, and the super user in ${board.loginFile}`;
-    throw new CommandError(problem, undefined, 'See docs/setups/reconfiguration.md');
+    throw new CommandError(problem, undefined, `See ${helpCommand('setups/reconfiguration')}`);
   }
   const ensemble = await accessEnsemble(board, servers);
   await ensemble.findLeader().catch((error: unknown) => {
