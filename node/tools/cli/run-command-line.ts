@@ -15,7 +15,13 @@ export async function runCommandLine(words: readonly string[]): Promise<void> {
     const program = createProgram(invocation, (exitCode) => {
       process.exitCode = exitCode;
     });
-    program.hook('preAction', (_program, command) => checkEncoding(command, words));
+    // Commander's `help` subcommands would exit with the launcher's code for an unfinished command.
+    const { exitCode } = process;
+    process.exitCode = undefined;
+    program.hook('preAction', (_program, command) => {
+      process.exitCode = exitCode;
+      checkEncoding(command, words);
+    });
     await program.parseAsync(normalizeArguments(program, words), { from: 'user' });
   } catch (error) {
     // Commander has already printed the error. `--help` and `--version` also throw, with code 0.
