@@ -98,7 +98,7 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
       await newUser.expectText('Degraded', 'h1');
       await newUser.expectText('is offline', '.problems');
       await newUser.expectText('Tolerates no failures.');
-      await newUser.expectText('the power is failing', '.domains > :first-child');
+      await newUser.expectText('the power is failing', 'article[aria-label="Server 3"]');
       // Lease expiries are changes too. Hide them with an ACL on /ISoS, so that the bad write below
       // is the newest visible change.
       await client.setAcl('/ISoS', [{ perms: 16, id: { scheme: 'auth', id: '' } }]);

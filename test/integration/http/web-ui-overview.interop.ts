@@ -146,6 +146,19 @@ interopTest('the overview of the web UI', ['chromium'], async (t) => {
     await lane.getByRole('listitem', { name: /^Offline from \d\d:/ }).waitFor();
   });
 
+  await t.test('the cards keep their places when a server fails', async () => {
+    await user.expectText('Offline', cardOf(other));
+    assert.deepEqual(await page.locator('.domains h2, .board h3').allTextContents(), [
+      ...['rack shed', 'Server 1', 'Server 2'],
+      ...[`rack ${HOSTILE_RACK}`, 'Server 3'],
+    ]);
+  });
+
+  await t.test('the failed server gets no green advice', async () => {
+    await user.expectText('The quorum works without it.', cardOf(other));
+    assert.equal(await page.locator('.spare.good').count(), 0);
+  });
+
   await t.test('withdraws its advice when the connection is lost', async () => {
     await ensemble.kill(own);
     await user.expectText('Lost connection', 'h1');

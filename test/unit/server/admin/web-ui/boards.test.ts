@@ -74,6 +74,23 @@ test('a board is called safe to take down only on the word of the leader, or as 
   assert.match(takeDownVerdict(board(1), viewOf([board(1)], 1)).answer, /^Not safe/);
 });
 
+test('only a server that serves gets green advice', () => {
+  for (const isObserver of [false, true]) {
+    const verdictOn = (state: Partial<Board>): string => {
+      const first = board(1, { ...state, isObserver });
+      const { tone, answer } = takeDownVerdict(first, viewOf([first, board(2), board(3)]));
+      return `${tone}: ${answer}`;
+    };
+    assert.equal(verdictOn({}), 'good: Safe to take down');
+    assert.equal(verdictOn({ role: 'looking' }), 'unknown: Safe to take down');
+    assert.equal(verdictOn({ role: 'offline', health: null }), 'unknown: Already out of service');
+    assert.equal(
+      verdictOn({ role: 'offline', health: 'failed' }),
+      'unknown: Already out of service',
+    );
+  }
+});
+
 test("a board links to its web UI only if the browser's machine can reach it", () => {
   const linkOf = (webUiUrl: string | null, host = 'board2'): string | null =>
     webUiLink(board(2, { host, stats: parseServerStats({ version: '1', webUiUrl }) }), 'pc.lan');

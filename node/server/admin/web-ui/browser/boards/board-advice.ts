@@ -2,7 +2,7 @@
 import { isServingRole } from '../../../../../core/boards/board-report.ts';
 import { formatServers } from '../../../../../core/boards/domains.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
-import { isNonMember, type State } from './health.ts';
+import { isNonMember, type State, stateOf } from './health.ts';
 
 export interface Verdict {
   readonly tone: State['tone'];
@@ -23,6 +23,7 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
   }
   // An observer too: the election may complete its promotion.
   if (leaderSid === null) return unsafe('a quorum may depend on it');
+  const safe = (reason: string): Verdict => safeVerdict(board, view, reason);
   if (board.isObserver && board.isSpare !== false) return safe('an observer does not vote');
   if (board.isSpare === null) {
     return {
@@ -61,8 +62,11 @@ export function webUiLink({ stats, host }: Board, pageHost: string): string | nu
   return LOOPBACK.test(host) ? `${scheme}://${pageHost}:${port}/` : null;
 }
 
-function safe(reason: string): Verdict {
-  return { tone: 'good', answer: 'Safe to take down', reason };
+/** Green would make a server that does not serve look better than those that keep the quorum. */
+function safeVerdict(board: Board, view: BoardsResponse, reason: string): Verdict {
+  const answer =
+    stateOf(board, view).tone === 'bad' ? 'Already out of service' : 'Safe to take down';
+  return { tone: isServingRole(board.role) ? 'good' : 'unknown', answer, reason };
 }
 
 function unsafe(reason: string): Verdict {

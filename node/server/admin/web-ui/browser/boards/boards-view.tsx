@@ -9,7 +9,7 @@ import { Charts, RangeChoice } from '../charts/charts.tsx';
 import { boards, outage } from '../live.ts';
 import { BoardCard } from './board-card.tsx';
 import { BridgeCard } from './bridge-card.tsx';
-import { ensembleHealth, stateOf, TONES } from './health.ts';
+import { ensembleHealth } from './health.ts';
 import { Problems } from './problems.tsx';
 import { Timeline } from './timeline.tsx';
 
@@ -65,11 +65,10 @@ function Activity({ view }: { readonly view: BoardsResponse }): VNode | null {
   );
 }
 
-/** The least healthy boards, and their groups, come first. */
+/** Ordered by id, so that a card keeps its place when its server fails. */
 function BoardGroups({ view }: { readonly view: BoardsResponse }): VNode {
   const kind = groupingKind(view.boards);
-  const rank = (board: Board): number => TONES.indexOf(stateOf(board, view).tone);
-  const sorted = [...view.boards].sort((a, b) => rank(a) - rank(b));
+  const sorted = [...view.boards].sort((a, b) => a.sid - b.sid);
   const cardsOf = (members: readonly Board[]): VNode => (
     <div class="boards">
       {members.map((board) => (

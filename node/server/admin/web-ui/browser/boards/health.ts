@@ -3,12 +3,11 @@ import type { BoardView } from '../../../../../core/boards/board-report.ts';
 import { type Condition, classifyMember } from '../../../../../core/boards/member-state.ts';
 import type { BoardsResponse } from '../../api-types.ts';
 
-/** Status colors (CSS classes), from most to least severe. */
-export const TONES = ['bad', 'warn', 'unknown', 'good'] as const;
 export const SEVERITY_TONES = { error: 'bad', warning: 'warn', note: 'unknown' } as const;
 
 export interface State {
-  readonly tone: (typeof TONES)[number];
+  /** A status color (CSS class). */
+  readonly tone: 'bad' | 'warn' | 'unknown' | 'good';
   readonly title: string;
 }
 
