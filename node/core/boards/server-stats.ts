@@ -15,7 +15,7 @@ export interface ServerLoad {
 export interface ServerStats extends ServerLoad {
   readonly version: string;
   readonly uptimeMs: number;
-  /** Open client connections. */
+  /** Open client connections. A status query has no session, and is not a client. */
   readonly clients: number;
   /** The resident set of the process. */
   readonly memoryBytes: number;

@@ -51,8 +51,10 @@ export class StatsSampler {
     const { version, startedAtMs, bridge } = this.context;
     const report = bridge?.report();
     let clients = 0;
-    for (const { isInProcess } of this.runtime.clientPort.connections)
-      if (!isInProcess) clients += 1;
+    for (const connection of this.runtime.clientPort.connections) {
+      const hasSession = this.runtime.clients.sessionOf(connection)?.id.isNone === false;
+      if (hasSession && !connection.isInProcess) clients += 1;
+    }
     return {
       version,
       uptimeMs: Math.floor(systemClock.monotonicMs() - startedAtMs),

@@ -1,11 +1,18 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
 import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { Change, Row } from '../../../node/server/admin/web-ui/api-types.ts';
 import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
-import { awaitAdminPort, SUPER_LOGIN, withLogin } from '../../helpers/admin/admin-port.ts';
+import {
+  awaitAdminPort,
+  httpRequest,
+  SUPER_LOGIN,
+  withLogin,
+} from '../../helpers/admin/admin-port.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import {
   ANA,
@@ -62,6 +69,20 @@ test('reads write nothing, and reveal nothing about a protected znode to anonymo
   assert.equal((await anonymous.get(`change?${await newestChangeQuery('/ana')}`)).status, 404);
   assert.deepEqual((await anonymous.get('subtree?path=/')).skipped, ['/zookeeper', '/ana']);
   assert.equal(await lastZxid(), zxid);
+});
+
+test('status queries count as connections, but not as clients', async (t) => {
+  const { clientPort } = ensemble.server(1);
+  // One query has not sent its word yet, and the other has not closed its end after the response.
+  for (const word of ['', 'srvr']) {
+    const socket = net.connect({ host: '127.0.0.1', port: clientPort, allowHalfOpen: true });
+    t.after(() => socket.destroy());
+    socket.resume().write(word);
+    await once(socket, word === '' ? 'connect' : 'end');
+  }
+  assert.equal((await anonymous.get('boards')).boards[0].stats.clients, 1);
+  const { text } = await httpRequest(port, '/commands/monitor');
+  assert.ok(JSON.parse(text).num_alive_connections >= 2, text);
 });
 
 test('ip ACLs use the address of the caller, and never match behind a proxy', async () => {
