@@ -51,6 +51,7 @@ export function tellElection(
     leader,
     summary: `${capitalize(explainOutcome(leader, records, name))}.`,
     diagram: diagram && {
+      ...diagram,
       caption: CAPTION,
       parties: diagram.parties.map(capitalize),
       steps: diagram.steps.map((step) => ({ ...step, remark: capitalize(step.remark) })),

@@ -4,6 +4,8 @@
 export interface SequenceDiagram {
   readonly parties: readonly string[];
   readonly steps: readonly MessageStep[];
+  /** The parties that took no part. `party` is an index into `parties`. */
+  readonly absent?: readonly { readonly party: number; readonly label: string }[];
 }
 
 export interface MessageStep {
@@ -45,6 +47,11 @@ export function decisionStyle({ from }: MessageStep, parties: readonly string[])
   const edge = percent(Math.min(from + 0.5, parties.length - from - 0.5), parties, 'cqw');
   const shift = 2 * from < parties.length ? `max(-50%,-${edge})` : `min(-50%,${edge} - 100%)`;
   return `left:${left};translate:${shift}`;
+}
+
+/** Covers a party's column. */
+export function columnStyle(party: number, parties: readonly string[]): string {
+  return `left:${percent(party, parties)};width:${percent(1, parties)}`;
 }
 
 function percent(columns: number, parties: readonly string[], unit = '%'): string {

@@ -48,7 +48,13 @@ export function drawVotes(
   const remark = `${name(leader)} is elected with the votes of ${formatNames(supporters, name)}.`;
   const [from, to] = [column(leader), column(leader)];
   steps.push({ from, to, label: 'leads', remark, isStressed: true });
-  return { parties: sids.map(name), steps };
+  const absent = sids
+    .filter((sid) => !supporters.includes(sid) && rows.every(({ from }) => from !== sid))
+    .map((sid) => {
+      const hasLed = parts.some(({ formerLeader }) => formerLeader === sid);
+      return { party: column(sid), label: hasLed ? 'former leader' : 'no vote' };
+    });
+  return { parties: sids.map(name), steps, absent };
 }
 
 /** Uses the textbook notation `(1, 6)` if all zxids have the same epoch. */

@@ -35,6 +35,18 @@ interopTest('an election opens as the vote diagram', ['chromium'], async (t) => 
       await user.expectText(`The part of server ${dead} is missing: no response.`, 'dialog');
       await user.expectText('Observers, which do not vote', 'dialog');
       assert.equal(await page.locator('dialog .parties b').count(), 5);
+      const headers = await page.locator('dialog .parties b').allInnerTexts();
+      assert.match(`${headers[dead - 1]}`, new RegExp(`^Server ${dead}\\sformer leader$`));
+      const header = await page
+        .locator('dialog .parties b')
+        .nth(dead - 1)
+        .boundingBox();
+      const middle = Number(header?.x) + Number(header?.width) / 2;
+      const row = page.locator('dialog .lifelines').last();
+      const marks = await Promise.all(
+        (await row.locator('.absent').all()).map((it) => it.boundingBox()),
+      );
+      assert.ok(marks.some((it) => it !== null && it.x < middle && middle < it.x + it.width));
       const frame = await page.locator('dialog .lifelines').first().boundingBox();
       const { x: left = 0, width = 0 } = frame ?? {};
       for (const label of await page.locator('dialog .decision').all()) {

@@ -63,6 +63,16 @@ test('equal histories: the higher id wins, and the dead leader has no part', () 
   assert.match(summarizeRecord(lastOf(1))[0], /^election: server 2 won: both had the same writes/);
 });
 
+test('the diagram marks the voters without a vote, but not one whose record is missing', () => {
+  const { cluster, tell } = startCluster(5);
+  cluster.crash(1);
+  cluster.crash(5);
+  assert.deepEqual(tell([[2, 'unsupported']]).diagram?.absent, [
+    { party: 0, label: 'no vote' },
+    { party: 4, label: 'former leader' },
+  ]);
+});
+
 test('newer writes win, and the loser reports how it caught up', () => {
   const { cluster, tell, write } = startCluster(3);
   cluster.crash(2);

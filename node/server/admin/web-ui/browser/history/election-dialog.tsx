@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import {
   arrowsOf,
+  columnStyle,
   decisionStyle,
   type SequenceDiagram,
 } from '../../../../../core/elections/sequence-diagram.ts';
@@ -57,19 +58,28 @@ function Parts({ parts }: { readonly parts: readonly ElectionPart[] }): VNode {
   );
 }
 
-function Diagram({ parties, steps }: SequenceDiagram): VNode {
+function Diagram({ parties, steps, absent = [] }: SequenceDiagram): VNode {
   return (
     <section aria-label="Votes" style={{ '--parties': parties.length }}>
       <div class="step">
         <div class="parties">
-          {parties.map((name) => (
-            <b key={name}>{name}</b>
-          ))}
+          {parties.map((name, index) => {
+            const label = absent.find(({ party }) => party === index)?.label;
+            return (
+              <b key={name}>
+                {name}
+                {label && <small>{label}</small>}
+              </b>
+            );
+          })}
         </div>
       </div>
       {steps.map((step) => (
         <div key={step} class={step.isStressed ? 'step stressed' : 'step'}>
           <div class="lifelines">
+            {absent.map(({ party }) => (
+              <span key={party} class="absent" style={columnStyle(party, parties)} />
+            ))}
             {arrowsOf(step, parties).map(({ direction, style, title }) => (
               <span key={title} class={`arrow ${direction}`} style={style} title={title} />
             ))}
