@@ -1,9 +1,8 @@
 title: Pull any plug
 lesson: >
-  This scenario has no script: you cause the faults, and the lab reports what it observes. Try a
-  follower, then the leader, then more than half of the boards. While a majority is online, it
-  elects a leader and writes go on. Without a majority, writes stop, so that two halves of an
-  ensemble can never disagree. No acknowledged write may be lost either way.
+  While a majority of the boards is online, it elects a leader and writes go on. Without a majority,
+  writes stop, so that two halves of an ensemble can never disagree. No acknowledged write may be
+  lost either way.
   The lab's clients wait like ZooKeeper's: they leave a silent board only after two thirds of their
   10 s session timeout. Picket's own library moves sooner, so its users wait less than shown here.
 

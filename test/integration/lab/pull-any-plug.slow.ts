@@ -70,7 +70,7 @@ test('real boards: a follower, the leader and a majority, beside application dat
   const lab = startLab(t, 'pull-any-plug', ...flags, '--allow-data');
   const expect = (pattern: string): Promise<unknown> => lab.waitFor(new RegExp(pattern));
   lab.closeInput();
-  await expect("wait like ZooKeeper's[^]*Unplug any board");
+  await expect("wait like ZooKeeper's[^]*Unplug any board[^]*Try a follower");
   const intruder = startLab(t, 'pull-any-plug', ...flags, '--allow-data');
   await intruder.waitFor(/another lab is writing to \/picket-lab/);
   const follower = (leader + 1) % 3;
@@ -110,7 +110,10 @@ test('real boards: a follower, the leader and a majority, beside application dat
     new RegExp(`^No record shows that board ${named(leader)} voted`),
   );
   assert.ok(elections.length >= 2);
-  assert.match(fs.readFileSync(report, 'utf8'), /Elections.*won: .*class="arrow/s);
+  assert.match(fs.readFileSync(report, 'utf8'), /Elections.*won: .*former leader.*class="arrow/s);
+  const [header = ''] = /<header>.*<\/header>/s.exec(fs.readFileSync(report, 'utf8')) ?? [];
+  assert.match(header, /Without a majority, writes stop/);
+  assert.doesNotMatch(header, /\b(you|try)\b/i);
   const reader = new ZooKeeperClient({ connectString: ensemble.connectString });
   t.after(() => reader.close());
   await reader.connect();

@@ -87,6 +87,33 @@ interopTest('the timeline positions events correctly, also when zoomed', ['chrom
   assert.notEqual(await page.evaluate(background), light);
 });
 
+interopTest('a fault names its board, as fully as its bar allows', ['chromium'], async () => {
+  const boards = sampleRecord().boards.map((it) => ({ ...it, name: `pi${it.id + 1}.local` }));
+  const labelAt = async (viewport: typeof PHONE, sids: number[], durationMs = 10_000) => {
+    const record = { ...sampleRecord(), boards, durationMs };
+    const events = record.events.map((it) => (it.type === 'fault' ? { ...it, boards: sids } : it));
+    const page = await open(renderHtmlReport({ ...record, events }), viewport);
+    const bar = page.locator('.lane', { hasText: 'Faults' }).locator('.bar');
+    const frame = (await bar.boundingBox()) ?? assert.fail();
+    const parts = bar.locator('span');
+    const boxes = await Promise.all((await parts.all()).map((it) => it.boundingBox()));
+    const isInBar = (index: number) => Number(boxes[index]?.y) < frame.y + frame.height / 2;
+    return (await parts.allInnerTexts()).filter((_, index) => isInBar(index)).join('');
+  };
+  assert.equal(await labelAt(PROJECTOR, [3]), 'board 3 (pi4.local): no power');
+  assert.equal(await labelAt(PHONE, [3]), 'board 3');
+  assert.equal(await labelAt(PHONE, [3], 30_000), '3');
+  assert.equal(await labelAt(PHONE, [2, 3]), '2, 3');
+});
+
+interopTest('the timeline omits a note that has no space', ['chromium'], async () => {
+  const record = sampleRecord();
+  const notes = [2000, 9800].map((atMs) => ({ atMs, type: 'note', text: `At ${atMs}` }) as const);
+  const page = await open(renderHtmlReport({ ...record, events: [...record.events, ...notes] }));
+  assert.deepEqual(await page.locator('.bar.note').allTextContents(), ['At 2000']);
+  assert.match(await readRegion(page, 'What happened'), /At 9800/);
+});
+
 interopTest('the diagram of the lesson comes first', ['chromium'], async () => {
   const record = sampleRecord();
   const firstSection = async (exhibits: typeof record.exhibits): Promise<string | null> => {

@@ -1,6 +1,7 @@
 /** Renders figures as HTML: tables, line charts and sequence diagrams. */
 import {
   arrowsOf,
+  columnStyle,
   decisionStyle,
   type MessageStep,
   type SequenceDiagram,
@@ -55,16 +56,23 @@ function renderLineChart(curves: readonly Curve[], durationMs: number): Html {
     </ul>`;
 }
 
-export function renderSequenceDiagram({ parties, steps }: SequenceDiagram): Html {
+export function renderSequenceDiagram(diagram: SequenceDiagram): Html {
+  const { parties, steps, absent = [] } = diagram;
+  const headers = parties.map((name, index) => {
+    const label = absent.find(({ party }) => party === index)?.label;
+    return html`<b>${name}${label !== undefined && html`<small>${label}</small>`}</b>`;
+  });
   return html`<div class="messages" style="--parties:${parties.length}">
-    <div class="step">
-      <div class="parties">${parties.map((name) => html`<b>${name}</b>`)}</div></div>
-    ${steps.map((step) => renderStep(step, parties))}
+    <div class="step"><div class="parties">${headers}</div></div>
+    ${steps.map((step) => renderStep(step, diagram))}
   </div>`;
 }
 
-function renderStep(step: MessageStep, parties: readonly string[]): Html {
+function renderStep(step: MessageStep, { parties, absent = [] }: SequenceDiagram): Html {
   const { from, to, receivers = [], label, remark, isStressed } = step;
+  const marks = absent.map(
+    ({ party }) => html`<span class="absent" style="${columnStyle(party, parties)}"></span>`,
+  );
   const arrows = arrowsOf(step, parties).map(
     ({ direction, style, title }) => html`<span class="arrow ${direction}" style="${style}"
       title="${title}">${from !== to && html`<span>${label}</span>`}</span>`,
@@ -73,6 +81,6 @@ function renderStep(step: MessageStep, parties: readonly string[]): Html {
     style="${decisionStyle(step, parties)}">${label}</span>`;
   return html`<div class="step${isStressed && ' stressed'}">
     <div class="lifelines${receivers.length > 0 && ' sent'}">
-      ${arrows}${from === to && decision}</div>
+      ${marks}${arrows}${from === to && decision}</div>
     <p>${remark}</p></div>`;
 }

@@ -79,7 +79,7 @@ const PAGE = html`
   @media print { section { break-inside: avoid } fieldset { visibility: hidden } }
 `;
 
-/** A label too wide for its bar is hidden: it wraps below `::before`, and is clipped. */
+/** A part of a label that does not fit is hidden: it wraps below `::before`, and is clipped. */
 const TIMELINE = html`
   fieldset { display: flex; justify-content: end; gap: .9rem; border: 0; padding: 0 0 .6rem;
     font-size: .85rem; color: var(--soft) }
@@ -95,9 +95,13 @@ const TIMELINE = html`
   .track { position: relative; min-height: 1.85rem; overflow: clip }
   .bar { position: absolute; top: calc(50% - .8rem); height: 1.6rem; min-width: 2px; display: flex;
     flex-wrap: wrap; overflow: clip; border-radius: .2rem; font-size: .8rem; line-height: 1.6rem;
-    box-shadow: -1px 0 var(--card) }
+    box-shadow: -1px 0 var(--card); container-type: inline-size }
   .bar::before { content: ""; width: 1px; height: 100% }
-  .bar span { white-space: nowrap; padding: 0 .3rem }
+  .bar span { white-space: pre; padding: 0 .3rem }
+  .bar span + span { margin-left: -.6rem }
+  .bar i { font-style: normal }
+  @container (width < 3.8rem) { .bar .board { display: none } }
+  @container (width < 9rem) { .bar .boards { display: none } }
   .bar.underline { top: calc(50% + .58rem); height: .22rem; border-radius: 0 }
   .bar.breach { width: 1.2rem !important; margin-left: -.6rem }
   .fault, .breach { background: var(--bad); color: var(--card); font-weight: 600 }
@@ -140,6 +144,10 @@ const FIGURES = html`
   .step.stressed { color: var(--blue); font-weight: 700 }
   .parties { display: flex; gap: .3rem; text-align: center; color: var(--text) }
   .parties b { flex: 1; padding: .3rem 0; border-radius: .3rem; background: var(--grey-bg) }
+  .parties b:has(small) { background: var(--bad-bg); color: var(--bad) }
+  .parties small { color: inherit; font-weight: 400 }
+  .absent { position: absolute; height: 100%;
+    background: repeating-linear-gradient(135deg, var(--bad-bg) 0 4px, var(--card) 0 8px) }
   .lifelines { position: relative; min-height: 2.2rem; container-type: inline-size;
     background: linear-gradient(90deg, transparent calc(50% - 1px), var(--rule) 0 calc(50% + 1px),
       transparent 0) 0 0 / calc(100% / var(--parties)) }

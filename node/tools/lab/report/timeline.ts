@@ -2,13 +2,7 @@
 import type { BoardMetadata, RunRecord } from '../record.ts';
 import { formatPeriod } from './answers.ts';
 import { describeEvent, stateText } from './event-text.ts';
-import {
-  addBoardNames,
-  BOARD_STATE_LABELS,
-  boardName,
-  formatCount,
-  formatElapsed,
-} from './format.ts';
+import { addBoardNames, BOARD_STATE_LABELS, formatCount, formatElapsed } from './format.ts';
 import { type Content, type Html, html, percent } from './html.ts';
 import {
   boardSpans,
@@ -31,6 +25,8 @@ interface Bar extends Span {
   /** A CSS class and `LEGEND` key. The extra class `underline` marks a board during a fault. */
   readonly kind: string;
   readonly label: string;
+  /** Named before the label. */
+  readonly subjects?: readonly BoardMetadata[];
   readonly tooltip: string;
 }
 
@@ -91,7 +87,9 @@ export function renderTimeline(record: RunRecord): Html {
 }
 
 function noteLanes({ events, durationMs }: RunRecord): Lane[] {
-  const bars = toSpans(eventsOf(events, 'note'), durationMs).map((note) => {
+  // A note at the very end has no space for its text. The list of events shows it.
+  const notes = eventsOf(events, 'note').filter(({ atMs }) => atMs < 0.9 * durationMs);
+  const bars = toSpans(notes, durationMs).map((note) => {
     return { ...note, kind: 'note', label: note.text, tooltip: describeEvent(note) };
   });
   return stackLanes('Notes', bars);
@@ -99,7 +97,8 @@ function noteLanes({ events, durationMs }: RunRecord): Lane[] {
 
 function faultLanes(record: RunRecord): Lane[] {
   const bars = faultSpans(record).map((fault) => {
-    return { ...fault, kind: 'fault', tooltip: describeEvent(fault) };
+    const subjects = record.boards.filter(({ id }) => fault.boards.includes(id));
+    return { ...fault, kind: 'fault', subjects, tooltip: describeEvent(fault) };
   });
   return stackLanes('Faults', bars);
 }
@@ -121,8 +120,8 @@ function violationLanes({ promises }: RunRecord): Lane[] {
 
 function leaderLanes(record: RunRecord): Lane[] {
   const bars = leaderSpans(record).map((span) => {
-    const label = boardName(record, span.board);
-    return { ...span, kind: 'leading', label, tooltip: describeEvent(span) };
+    const subjects = record.boards.filter(({ id }) => id === span.board);
+    return { ...span, kind: 'leading', label: '', subjects, tooltip: describeEvent(span) };
   });
   return stackLanes('Leader', bars);
 }
@@ -208,5 +207,18 @@ function renderLane(name: string, note: string | undefined, track: Content): Htm
 function renderBar(bar: Bar, durationMs: number): Html {
   const [left, width] = [bar.atMs, lengthOf(bar)].map((ms) => percent(ms / durationMs));
   return html`<div class="bar ${bar.kind}" style="${`left:${left};width:${width}`}"
-    title="${formatPeriod(bar)}: ${bar.tooltip}"><span>${bar.label}</span></div>`;
+    title="${formatPeriod(bar)}: ${bar.tooltip}">${renderLabel(bar)}</div>`;
+}
+
+/** Split into parts, so that a narrow bar still shows the boards' ids. */
+function renderLabel({ label, subjects = [] }: Bar): Html {
+  if (subjects.length === 0) return html`<span>${label}</span>`;
+  const noun = subjects.length === 1 ? 'board' : 'boards';
+  const names = subjects.flatMap(({ name }) => name ?? []).join(', ');
+  const parts = [
+    html`<i class="${noun}">${noun} </i>${subjects.map(({ id }) => id).join(', ')}`,
+    ...(names === '' ? [] : [` (${names})`]),
+    ...(label === '' ? [] : [`: ${label}`]),
+  ];
+  return html`${parts.map((part) => html`<span>${part}</span>`)}`;
 }

@@ -48,6 +48,7 @@ export async function runOpenStep(
   const pids = new Map<number, number>();
   const invitation = boards.kind === 'real' ? 'Unplug any board' : 'Kill any server';
   listener.onPrompt(`${invitation}, as often as you like. Press Enter or Ctrl-C for the report.`);
+  if (boards.all.length > 2) listener.onHint?.('Try a follower, then the leader, then a majority.');
   if (boards.kind !== 'real') listener.onHint?.(killHint(boards.kind === 'virtual'));
   const reason = await clock.until(Number.POSITIVE_INFINITY, () => {
     narrateWrites();
