@@ -6,7 +6,9 @@ cd "$(dirname "$0")/.."
 
 RUFF=0.17.8
 MYPY=2.5.0
-tools=$(realpath node_modules)/.cache/picket/ruff-$RUFF-mypy-$MYPY
+# For its types, which the manual's example uses.
+PAHO=2.2.0
+tools=$(realpath node_modules)/.cache/picket/ruff-$RUFF-mypy-$MYPY-paho-$PAHO
 
 files=("$@")
 if [ $# -eq 0 ]; then
@@ -16,7 +18,8 @@ fi
 
 if [ ! -x "$tools/bin/mypy" ]; then
   python3 -m venv "$tools"
-  "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$RUFF" "mypy==$MYPY"
+  "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$RUFF" "mypy==$MYPY" \
+    "paho-mqtt==$PAHO"
 fi
 
 "$tools/bin/ruff" check --isolated --no-cache --line-length 100 --select E,F,W,B "${files[@]}"
