@@ -77,6 +77,14 @@ export const HOME_ASSISTANT = pipDownload('home-assistant-2026.12.2', HOME_ASSIS
   'aiohasupervisor==0.11.0',
 ]);
 
+/** The versions of Debian 12, Debian 13 and PyPI. */
+export const PAHO = new Map(
+  ['1.6.1', '2.1.0', '2.2.0'].map((it) => [
+    it,
+    pipDownload(`paho-${it}`, PYTHON, [`paho-mqtt==${it}`]),
+  ]),
+);
+
 export const AIOZK = pipDownload('aiozk-0.32.0', PYTHON, ['aiozk==0.32.0']);
 export const RUST_ROUNDS = cargoBuild('rust-rounds', `${PROGRAMS_DIR}/rust`, [
   'Cargo.toml',
@@ -174,6 +182,12 @@ export const SOFTWARE = {
     description: 'the MQTT broker Mosquitto and its clients',
     packages: ['mosquitto', 'mosquitto-clients'],
     isPresent: () => fs.existsSync(MOSQUITTO) && fs.existsSync(MOSQUITTO_SUB),
+  },
+  paho: {
+    description: 'the Python MQTT client paho',
+    packages: ['python3-pip'],
+    downloads: [...PAHO.values()],
+    isPresent: () => [...PAHO.values()].every((it) => it.isPresent()),
   },
   keepalived: {
     description: 'keepalived, Ansible, and root to create namespaces',
