@@ -83,7 +83,11 @@ test('a wrong or malformed secret, and options that do not fit, get an error', a
   const [{ file, secret, init, join }, wrong] = [await planUnattended(2), await planUnattended(2)];
   const waiting = a.start(init);
   await waiting.waitFor(/Waiting until 2 boards/);
-  await b.refuses(join.replace(file, wrong.file), ExitCode.denied, /does not accept this secret/);
+  await b.refuses(
+    join.replace(file, wrong.file),
+    ExitCode.denied,
+    /not accept this secret.* into /,
+  );
   await waiting.waitFor(/has a wrong secret \(attempt 1 /);
   await b.refuses(`${join} --address ${a.address}`, ExitCode.conflict, /has the name .* too/);
   assert.doesNotMatch(waiting.output, /attempt 2|is waiting/);

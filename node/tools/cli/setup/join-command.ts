@@ -110,7 +110,12 @@ function runJoinUnattended(argument: string, options: JoinOptions): Promise<numb
     refuseForeignData(board, address);
     await keepTrying(board, deadlineMs, async () => {
       const channel = await connect(inviter, secret).catch((error: unknown) => {
-        if (toFailure(error).exitCode !== ExitCode.unreachable) throw error;
+        if (toFailure(error).exitCode === ExitCode.unreachable) return undefined;
+        throw new CommandError(
+          `${formatHostPort(inviter)} does not accept this secret`,
+          ExitCode.denied,
+          `Put the inviting board's secret into ${options.secretFile}, and repeat this command`,
+        );
       });
       if (channel === undefined) {
         if (!(await resume(board, address, options))) throw noInvitation(board, inviter);
