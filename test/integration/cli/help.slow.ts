@@ -50,7 +50,9 @@ test('accepts short names, copied punctuation, and what released versions print'
 });
 
 test("a command's name gives its options, even if a page has that name", async () => {
-  assert.equal(await sh('picket help backup'), await sh('picket backup --help'));
+  const page = '\nIn the manual: picket help operate/backup\n';
+  assert.equal(await sh('picket help backup'), (await sh('picket backup --help')) + page);
+  assert.equal(await sh('picket help log dump'), await sh('picket log dump --help'));
   assert.equal(await sh('picket log help dump'), await sh('picket log dump --help'));
   const general = await sh('picket help');
   assert.equal(general, await sh('picket --help'));

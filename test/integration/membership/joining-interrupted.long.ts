@@ -106,12 +106,15 @@ test('join --unattended, whose invitation ends meanwhile', async (t) => {
   const { file, port, join } = await planUnattended(2);
   await a.succeeds('init --no-invite');
   const invite = () => a.start(`invite --secret-file ${file} --port ${port}`);
+  let resumed = 0;
   t.diagnostic(
     await atEachStep(28, async (step) => {
       b.flash();
       const invitation = invite();
       const isKilled = await kill(b, join, step);
-      if (/^server\./m.test(b.read())) await invitation.stop('SIGINT');
+      const isListed = (await a.succeeds('members')).includes(b.address);
+      if (isListed) await invitation.stop('SIGINT');
+      if (isListed && isKilled) resumed += 1;
       await b.succeeds(join);
       await invitation.stop('SIGINT');
       assert.match(b.read(), new RegExp(`^server.\\d+=${b.address}:participant`, 'm'));
@@ -120,6 +123,7 @@ test('join --unattended, whose invitation ends meanwhile', async (t) => {
       return isKilled;
     }),
   );
+  assert.ok(resumed > 0);
 });
 
 /** `attempt` returns false once the command has fewer steps. */

@@ -65,7 +65,7 @@ test('blank boards form an ensemble in any order, and a reflashed one founds non
 
 test('an interrupted invitation opens again, and an expired one does not', async () => {
   const [a, b, c] = await threeBoards();
-  const { init, join } = await planUnattended(3);
+  const { port, init, join } = await planUnattended(3);
   const [first, third] = [a.start(init), c.start(join)];
   await first.waitFor(/2 of 3 boards/);
   await third.stop();
@@ -73,9 +73,25 @@ test('an interrupted invitation opens again, and an expired one does not', async
   assert.equal((await first.stop('SIGTERM')).code, ExitCode.unreachable);
   assert.match(first.output, /To finish the setup, repeat this command/);
   const expired = await a.run(`${init} --for 3`);
-  assertExit(expired, ExitCode.unreachable, /expired, with 2 of 3 boards .* picket\S* invite/);
+  assertExit(expired, ExitCode.unreachable, /expired, with 2 of 3 boards .* invite/);
   await a.refuses(init, 0, UNCHANGED);
-  await c.refuses(`${join} --for 1`, ExitCode.unreachable, /found no invitation.*join --replace/);
+  await c.refuses(`${join} --for 1`, ExitCode.unreachable, /run out: found no invit.*--replace/);
+  const [, remedy = ''] = / (invite .*)/.exec(expired.output) ?? [];
+  const late = c.succeeds(join, /Joined as server 3/);
+  const invitation = a.start(`${remedy} --port ${port}`);
+  await late;
+  await invitation.stop();
+
+  // As after power cuts just before each command had finished.
+  fs.writeFileSync(a.path('unfinished-setup'), 'init\n');
+  await c.server?.stop();
+  await a.succeeds(init, /all boards have joined/);
+  fs.writeFileSync(c.path('unfinished-setup'), 'join\n');
+  await c.succeeds(join, /Joined as server 3/);
+  await c.server?.stop();
+  fs.writeFileSync(c.path('unfinished-setup'), 'join\n');
+  await a.succeeds('members remove 3 --force');
+  await c.refuses(`${join} --for 1`, ExitCode.unreachable, /found no invitation/);
 });
 
 test('a wrong or malformed secret, and options that do not fit, get an error', async () => {
@@ -103,7 +119,11 @@ test('a wrong or malformed secret, and options that do not fit, get an error', a
   await refuses(`join 127.0.0.1/${secret} --for 1m`, /--for needs --unattended/);
   fs.writeFileSync(file, `${secret}0\n`);
   for (const line of [init, join, `init --secret-file ${file}`, `invite --secret-file ${file}`])
-    await refuses(line, /--secret-file: in \S+, the secret must be 32 hex.*openssl rand -hex 16/);
+    await refuses(line, /the secret must be 32 hex.* check \S+secret, .*openssl rand -hex 16/);
+  await a.refuses(`join a --secret-file ${file}.missing`, ExitCode.dataDir, /does not exist/);
+
+  await a.restart();
+  await a.refuses(wrong.init, ExitCode.conflict, /has data already.* omit --unattended/);
 });
 
 test('init with a secret file prints no secret, and warns about a guessable one', async () => {
@@ -121,5 +141,5 @@ test('init with a secret file prints no secret, and warns about a guessable one'
 test('join waits for an address that the board does not have yet', async () => {
   const board = await SetupBoard.create();
   const line = `${(await planUnattended(2)).join} --address 192.0.2.1 --for 1`;
-  await board.refuses(line, ExitCode.invalidInvocation, /waiting: --address: this board does not/);
+  await board.refuses(line, ExitCode.unreachable, /waiting: --address: this board does not/);
 });

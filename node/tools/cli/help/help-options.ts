@@ -1,6 +1,8 @@
 /** Defines `picket help`, which prints a command's options or a part of the manual. */
 import type { Command } from 'commander';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { print } from '../../management/command/report.ts';
 import type { HelpOptions } from './help-command.ts';
 
 const EXAMPLES = `
@@ -21,10 +23,16 @@ export function addHelpCommand(program: Command, setExitCode: (exitCode: number)
     .action(async (words: string[], options: HelpOptions, command: Command) => {
       if ([words[0], options.list, options.search].filter((it) => it !== undefined).length > 1)
         command.error('error: give only one of a topic, --list and --search');
-      const named =
-        words[0] === undefined ? program : program.commands.find((it) => it.name() === words[0]);
-      if (named && !options.list && !options.search) {
+      const named = words.reduce(
+        (parent, word) => parent.commands.find((it) => it.name() === word) ?? parent,
+        program,
+      );
+      const isCommand = words.length === 0 || program.commands.some((it) => it.name() === words[0]);
+      if (isCommand && !options.list && !options.search) {
         named.outputHelp();
+        const { listPages } = await import('./manual.ts');
+        for (const page of listPages().filter((it) => it.endsWith(`/${words[0]}`)))
+          print('', `In the manual: ${helpCommand(page)}`);
         return setExitCode(ExitCode.ok);
       }
       const { runHelp } = await import('./help-command.ts');

@@ -3,6 +3,7 @@
  * ensemble exists, so the evidence comes from the other boards: enough of them are blank too, and
  * no member calls. Each caller is refused for now, and calls again until the invitation is open.
  */
+import { picket } from '../../../common/formats/command-text.ts';
 import type { JsonObject } from '../../../common/formats/json.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
@@ -14,15 +15,15 @@ import {
   RENAME_REMEDY,
   requireOpenPorts,
 } from '../../management/board/addresses.ts';
-import { type LocalBoard, leaveRemedy } from '../../management/board/local-board.ts';
+import type { LocalBoard } from '../../management/board/local-board.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { poll } from '../../management/command/poll.ts';
-import { notify, print } from '../../management/command/report.ts';
+import { print } from '../../management/command/report.ts';
 import { checkName } from './admission.ts';
 import { type Channel, listen } from './invitation.ts';
 import { HANDSHAKE_TIMEOUT_MS } from './limits.ts';
 import { decodeRequest } from './messages.ts';
-import { rejoinAdvice, stopIfMember } from './unattended.ts';
+import { rejoinAdvice, reportOnce, stopIfMember } from './unattended.ts';
 
 export interface Founding {
   readonly address: ServerSpec;
@@ -53,26 +54,25 @@ export async function awaitBlankBoards(board: LocalBoard, founding: Founding): P
   let veto: CommandError | undefined;
   const waiting = (): string[] =>
     listWaiting(callers, performance.now()).map((it) => it.server.host);
-  const tally = (): string => `${1 + waiting().length} of ${boards} boards`;
-  const reported = new Set<string>();
-  const report = (text: string): void => {
-    if (!reported.has(text)) notify(board.command, text);
-    reported.add(text);
-  };
+  const tally = (): string => `${Math.min(1 + waiting().length, boards)} of ${boards} boards`;
+  const report = reportOnce(board);
   const answer = async (channel: Channel): Promise<void> => {
     const message = await channel.receive(HANDSHAKE_TIMEOUT_MS);
     if (message === null) return;
     if (isFromMember(message)) {
       veto ??= memberHasCalled(board, channel.remoteAddress);
-      const problem = 'this board has data or settings of an earlier ensemble';
-      throw new CommandError(`${problem}, ${NOT_FOUNDED}`, ExitCode.conflict);
+      throw new CommandError(
+        `this board has data or settings of an earlier ensemble, ${NOT_FOUNDED}`,
+        ExitCode.conflict,
+        "See the inviting board's output",
+      );
     }
     const caller = await checkCaller(address, channel, message);
     const count = waiting().length;
     callers = addCaller(callers, caller);
     if (waiting().length > count) print(`${caller.server.host} is waiting: ${tally()}.`);
-    const problem = `the inviting board founds its ensemble once ${boards} boards wait for it`;
-    channel.refuse(new CommandError(`${problem} with --unattended`, ExitCode.unreachable));
+    const problem = `the inviting board has ${tally()}, and founds its ensemble once all of them`;
+    channel.refuse(new CommandError(`${problem} wait with --unattended`, ExitCode.unreachable));
   };
   const listener = await listen(
     { host: listenHostOf(address.host), port },
@@ -102,7 +102,7 @@ export async function awaitBlankBoards(board: LocalBoard, founding: Founding): P
   const lines = [
     `only ${tally()} (${[address.host, ...waiting()].join(', ')}) came in time, ${NOT_FOUNDED}.`,
     'Either a board is missing: check its power, its network and the output of its picket join, ' +
-      'and repeat this command.',
+      'and repeat the commands on all boards.',
     `Or this is a member's reflashed card, which should rejoin: ${rejoinAdvice(board)}`,
   ];
   throw CommandError.multiline(lines.join('\n'), ExitCode.unreachable);
@@ -129,8 +129,8 @@ function memberHasCalled(board: LocalBoard, source: string): CommandError {
   const lines = [
     `${source} is a member of an existing ensemble, ${NOT_FOUNDED}.`,
     `If this is a reflashed card of that ensemble, ${rejoinAdvice(board)}`,
-    `For a new ensemble, reflash that board too, or there ${leaveRemedy(board.file)}. ` +
-      'Then repeat this command.',
+    `For a new ensemble, reflash that board too, or run ${picket('leave')} there. Then repeat ` +
+      'the commands on all boards.',
   ];
   return CommandError.multiline(lines.join('\n'), ExitCode.conflict);
 }

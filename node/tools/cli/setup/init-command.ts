@@ -81,6 +81,12 @@ function runInitUnattended(options: InitOptions): Promise<number> {
     const secret = readChosenSecret(secretFile);
     const isResumed = board.isUnfinished;
     if (!isResumed) {
+      if (board.hasData)
+        throw new CommandError(
+          `${board.config.dataDir} has data already, and nothing was changed`,
+          ExitCode.conflict,
+          `To keep it, omit --unattended. ${RESET_REMEDY} ${boardCommand(board, 'leave --local')}`,
+        );
       const choices = await readChoices(board, options);
       const deadlineMs = performance.now() + options.for;
       const address = await keepTrying(board, deadlineMs, () => chooseAddress(options.address));

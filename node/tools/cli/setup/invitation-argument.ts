@@ -4,7 +4,6 @@ import process from 'node:process';
 import { type HostPort, parseConnectString } from '../../../client/session/connect-string.ts';
 import { decodeText, readTextFile } from '../../../common/config/text-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
-import { errorMessage } from '../../../core/system-error.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
 import { SECRET_DIGITS } from './invitation.ts';
@@ -45,15 +44,10 @@ export function readChosenSecret(file: string): string {
 }
 
 function readSecretFile(file: string): string {
-  if (SECRET.test(file) && !fs.existsSync(file))
+  if ((SECRET.test(file) || /^[0-9a-f]{16,}$/i.test(file)) && !fs.existsSync(file))
     throw new CommandError('--secret-file: give the name of a file, not the secret');
-  try {
-    const { text } = readTextFile(file, INPUT_BYTES_MAX);
-    return parseSecret(text, `give all boards the same file, made with: ${GENERATOR}`);
-  } catch (error) {
-    const subject = error instanceof CommandError ? `in ${file}, ` : '';
-    throw new CommandError(`--secret-file: ${subject}${errorMessage(error)}`);
-  }
+  const { text } = readTextFile(file, INPUT_BYTES_MAX);
+  return parseSecret(text, `check ${file}, or make a new one for all boards with: ${GENERATOR}`);
 }
 
 function parseSecret(text: string, remedy = REMEDY): string {

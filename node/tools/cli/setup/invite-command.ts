@@ -1,6 +1,7 @@
 /** `picket invite`: hands the settings and secrets of this ensemble to joining boards, in turn. */
 
 import net from 'node:net';
+import path from 'node:path';
 import process from 'node:process';
 import { formatHostPort } from '../../../client/session/connect-string.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
@@ -35,6 +36,7 @@ import {
 } from './limits.ts';
 import { decodeRequest, type Offer } from './messages.ts';
 import { runSetup } from './setup-run.ts';
+import { reportOnce } from './unattended.ts';
 
 export interface InviteOptions {
   readonly config: string;
@@ -79,8 +81,11 @@ export async function invite(
     !attempt(
       () => board.clusterKey === secrets.clusterKey && board.superLogin === secrets.superLogin,
     );
-  await requireServer(board);
-  const report = (error: unknown): void => notify(board.command, errorMessage(error));
+  const served = new Set((await requireServer(board)).boards.map(({ sid }) => sid));
+  const report =
+    boards === undefined
+      ? (error: unknown): void => notify(board.command, errorMessage(error))
+      : reportOnce(board);
   // Without a quorum, the invitation still runs, to give the joining board the remedy.
   await updateMembers(board).catch(report);
   const { config } = board;
@@ -111,7 +116,6 @@ export async function invite(
   const timer = setTimeout(end, validMs, 'has expired');
   const stop = (): void => end(INTERRUPTED);
   for (const signal of STOP_SIGNALS) process.once(signal, stop);
-  const served = new Set<number>();
   let hasEnded = false;
   if (boards === undefined) {
     print(...describeInvitation(board, options, addresses, listener.secret), ...notes);
@@ -130,8 +134,10 @@ export async function invite(
   clearTimeout(timer);
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
   await queue;
-  if (boards !== undefined) finishUnattended(board, reason, served.size, boards);
-  print(`The invitation ${reason}. To add more boards, run: ${boardCommand(board, 'invite')}`);
+  // Boards that wait with this secret would give up at another one.
+  const again = boardCommand(board, 'invite') + secretOption(options);
+  if (boards !== undefined) finishUnattended(board, reason, `${served.size} of ${boards}`, again);
+  print(`The invitation ${reason}. To add more boards, run: ${again}`);
   if (isOutdated()) return;
   await updateMembers(board);
   print(...(await summarize(board, await accessEnsemble(board))));
@@ -139,18 +145,16 @@ export async function invite(
 
 function describeInvitation(
   board: LocalBoard,
-  { port, for: validMs, secretFile }: InviteOptions,
+  options: InviteOptions,
   hosts: readonly string[],
   secret: string,
 ): string[] {
-  const [address, ...alternatives] = hosts.map((it) => formatAddress(it, port));
+  const [address, ...alternatives] = hosts.map((it) => formatAddress(it, options.port));
   const [host = ''] = hosts;
   const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
-  const argument =
-    secretFile === undefined ? `/${secret}` : ` --secret-file ${shellQuote(secretFile)}`;
-  const command = picket(`join ${address}${argument}`, false);
+  const command = picket(`join ${address}${secretOption(options) || `/${secret}`}`, false);
   return [
-    `On each other board, within ${formatAge(validMs)}:`,
+    `On each other board, within ${formatAge(options.for)}:`,
     board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
     ...(alternatives.length > 0
       ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
@@ -158,6 +162,10 @@ function describeInvitation(
     'Anyone with this secret can take over the ensemble, and get all user and broker passwords.',
     'Press Ctrl-C when all boards have joined.',
   ];
+}
+
+function secretOption({ secretFile }: InviteOptions): string {
+  return secretFile === undefined ? '' : ` --secret-file ${shellQuote(path.resolve(secretFile))}`;
 }
 
 /** Asks the server, because a board may finish an interrupted join without the invitation. */
@@ -168,15 +176,15 @@ async function countServed(board: LocalBoard, served: Set<number>): Promise<numb
 }
 
 /** Only an interrupted invitation opens again, or each boot would open one for a missing board. */
-function finishUnattended(board: LocalBoard, reason: string, count: number, boards: number): void {
+function finishUnattended(board: LocalBoard, reason: string, count: string, again: string): void {
   if (reason !== INTERRUPTED) board.finish();
   if (reason === COMPLETE) return;
   throw new CommandError(
-    `the invitation ${reason}, with ${count} of ${boards} boards in the ensemble`,
+    `the invitation ${reason}, with ${count} boards in the ensemble`,
     ExitCode.unreachable,
     reason === INTERRUPTED
       ? 'To finish the setup, repeat this command'
-      : `To add the others, run ${boardCommand(board, 'invite')}`,
+      : `To add the others, run: ${again}`,
   );
 }
 

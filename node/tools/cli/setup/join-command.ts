@@ -167,10 +167,19 @@ async function join(
   const domain = options.domain ?? ((options.replace && offer.domain) || undefined);
   const own = await install(board, offer, address, domain, options.unattended === true);
   const ensemble = await accessEnsemble(board, others.length > 0 ? others : undefined);
-  return await becomeMember(board, ensemble, own, options, wasServing, channel);
+  if (!(await retryChange(() => addObserver(ensemble, own)))) return false;
+  channel.send({ step: 'added' });
+  const summary = await finishJoin(board, ensemble, own, options.wait);
+  channel.send({ step: 'joined' });
+  const kept = `This board was already serving as server ${own.sid}, and keeps its data.`;
+  print(wasServing ? kept : `Joined as server ${own.sid}.`, ...summary);
+  return true;
 }
 
-/** The invitation may have ended during a power cut, but the files have all that a join needs. */
+/**
+ * The invitation may have ended during a power cut, but a board that was added can finish alone.
+ * Returns false for any other, because a person may have removed it.
+ */
 async function resume(
   board: LocalBoard,
   address: ServerSpec,
@@ -184,31 +193,26 @@ async function resume(
     board,
     servers.filter((it) => it !== own),
   );
-  return await becomeMember(board, ensemble, own, options, false);
+  const listed = findServer((await ensemble.findLeader()).current, own.sid);
+  if (listed === undefined || !isSameAddress(listed, own)) return false;
+  print(`Joined as server ${own.sid}.`, ...(await finishJoin(board, ensemble, own, options.wait)));
+  return true;
 }
 
-/** Returns false if another board has taken the id. */
-async function becomeMember(
+/** Returns the summary of the ensemble. */
+async function finishJoin(
   board: LocalBoard,
   ensemble: EnsembleAccess,
   own: ServerSpec,
-  options: JoinOptions,
-  wasServing: boolean,
-  channel?: Channel,
-): Promise<boolean> {
-  if (!(await retryChange(() => addObserver(ensemble, own)))) return false;
-  channel?.send({ step: 'added' });
+  waitMs: number,
+): Promise<string[]> {
   await startServer(board);
-  await awaitOwnServer(board, options.wait);
-  if (await mayVote(board, ensemble)) await retryChange(() => promote(ensemble, own, options.wait));
+  await awaitOwnServer(board, waitMs);
+  if (await mayVote(board, ensemble)) await retryChange(() => promote(ensemble, own, waitMs));
   const { current } = await ensemble.findLeader();
-  await awaitOwnServer(board, options.wait, current.verifier.isParticipant(own.sid));
+  await awaitOwnServer(board, waitMs, current.verifier.isParticipant(own.sid));
   board.update(current.servers);
-  const summary = await summarize(board, ensemble);
-  channel?.send({ step: 'joined' });
-  const kept = `This board was already serving as server ${own.sid}, and keeps its data.`;
-  print(wasServing ? kept : `Joined as server ${own.sid}.`, ...summary);
-  return true;
+  return await summarize(board, ensemble);
 }
 
 async function requestOffer(

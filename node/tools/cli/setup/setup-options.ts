@@ -2,6 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
+import { helpCommand } from '../../../common/formats/command-text.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import type { InitOptions } from './init-command.ts';
@@ -18,6 +19,8 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
       .option('--config <file>', "this board's zoo.cfg", CONFIG_DEFAULT)
       .addHelpText('after', `\nExample:\n  picket ${name} ${example}`.trimEnd());
 
+  const unattended = `\nFor freshly flashed cards: ${helpCommand('start/unattended')}`;
+
   const init = define('init', 'start an ensemble on this board, and invite other boards');
   addInvitationOptions(addServerOptions(init))
     .option('--mqtt <url>', 'publish to this MQTT broker, such as mqtt://broker.local')
@@ -33,6 +36,7 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
       ]),
     )
     .option('--require-login [name]', 'require logins, and add this first user (default: admin)')
+    .addHelpText('after', unattended)
     .option('--no-invite', 'exit once the server is serving')
     .option('--unattended', 'found the ensemble once all boards wait; exit when they have joined')
     .option(
@@ -54,6 +58,7 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
 
   addServerOptions(define('join', 'add this board to an ensemble', '192.168.1.11/SECRET'))
     .argument('<invitation>', 'HOST[:PORT]/SECRET; without /SECRET, it is read from standard input')
+    .addHelpText('after', unattended)
     .option('--secret-file <file>', 'read the secret from this file')
     .option('--replace', 'with a new disk: take the id of the offline member of this name', false)
     .option('--unattended', 'wait for the invitation; do nothing on a member')

@@ -2,9 +2,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
+import { errorMessage } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { MissingAddressError } from '../../management/board/addresses.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { notify, print } from '../../management/command/report.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
 import { toFailure } from '../../management/connection/failure.ts';
@@ -51,25 +53,36 @@ export async function keepTrying<T>(
   deadlineMs: number,
   attempt: () => Promise<T>,
 ): Promise<T> {
-  const reported = new Set<string>();
+  const report = reportOnce(board);
   for (let retryMs = RETRY_MS_MIN; ; retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
     stopIfMember(board);
     try {
       return await attempt();
     } catch (error) {
-      const { exitCode, problem } = toFailure(error);
+      const { exitCode, problem, message } = toFailure(error);
       const isTemporary =
         TEMPORARY_CODES.includes(exitCode) ||
         error instanceof MissingAddressError ||
         // The ensemble rejects a change of its members while too few of them are online.
         (exitCode === ExitCode.rejected && board.isUnfinished);
+      if (!isTemporary) throw error;
       const leftMs = deadlineMs - performance.now();
-      if (!isTemporary || leftMs <= 0) throw error;
-      if (!reported.has(problem)) notify(board.command, `waiting: ${problem}`);
-      reported.add(problem);
+      if (leftMs <= 0)
+        throw new CommandError(`the time has run out: ${message}`, ExitCode.unreachable);
+      report(`waiting: ${problem}`);
       await delay(Math.min(retryMs, leftMs));
     }
   }
+}
+
+/** Retries would fill the log with the same lines. */
+export function reportOnce(board: LocalBoard): (error: unknown) => void {
+  const reported = new Set<string>();
+  return (error) => {
+    const text = errorMessage(error);
+    if (!reported.has(text)) notify(board.command, text);
+    reported.add(text);
+  };
 }
 
 export function rejoinAdvice(board: LocalBoard): string {

@@ -30,7 +30,7 @@ export const RENAME_REMEDY =
   'rename this board with sudo hostnamectl set-hostname NAME and in /etc/hosts, and reboot ' +
   '(if the old name returns, flash the card with a new one), or use --address';
 
-/** DHCP may still assign it. */
+/** This board does not have the address, but DHCP may still assign it. */
 export class MissingAddressError extends CommandError {}
 
 /** This board's server line, as an observer without an id. `option` is the value of --address. */
@@ -51,7 +51,7 @@ export async function chooseAddress(option: string | undefined): Promise<ServerS
   if (foreign === host)
     throw new MissingAddressError(`--address: this board does not have ${host}; see ip address`);
   if (foreign !== null)
-    throw new CommandError(
+    throw new MissingAddressError(
       `${host} is another machine, ${foreign}; ${RENAME_REMEDY}`,
       ExitCode.conflict,
     );
