@@ -258,6 +258,13 @@ export interface SemaphoreOptions extends ContenderOptions {
   readonly permits: number;
 }
 
+export interface OncePerOptions extends Omit<ContenderOptions, 'ifAvailable'> {
+  /** From 100 ms to 31 days. All callers must agree on it. */
+  readonly periodMs: number;
+  /** How long to wait for the lock. Default: a quarter period, at least two session timeouts. */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** A held lock, semaphore permit or leadership. */
 export interface Lock extends AsyncDisposable {
   /** The holder's own znode. */
@@ -460,6 +467,11 @@ export interface Client extends Status, Closeable {
     options: SemaphoreOptions,
     work: (lock: Lock) => T | Promise<T>,
   ): Promise<T>;
+  /**
+   * Runs `work` under the lock, unless a call has already started in this period. Resolves to
+   * whether it ran. A period is used up even if `work` fails.
+   */
+  oncePer(path: string, options: OncePerOptions, work: (lock: Lock) => unknown): Promise<boolean>;
   /** The contenders of a lock or election in order, holder first. Not for semaphores. */
   contenders(path: string, options?: ReadOptions): Promise<Contender[]>;
   /** Yields the current leader or holder, then each later one; null while there is none. */

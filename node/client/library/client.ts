@@ -23,6 +23,7 @@ import {
   RECIPE_RULES,
   type Rules,
   STREAM_RULES,
+  STRING,
   VERSION_RULES,
 } from './arguments.ts';
 import { text } from './codecs.ts';
@@ -45,6 +46,7 @@ import {
   readContenders,
   watchLeader,
 } from './recipes/locks.ts';
+import { acquirePeriod, PERIOD_MS_MAX, PERIOD_MS_MIN, PeriodTaken } from './recipes/once-per.ts';
 import { EphemeralRegistration } from './recipes/registration.ts';
 import { CodecNode } from './recipes/typed-node.ts';
 import { UpdateTurns } from './recipes/update-turns.ts';
@@ -66,6 +68,7 @@ const CONFIG_PATH = '/zookeeper/config';
 const CREATE_RULES: Rules = { ...CALL_RULES, ...KIND_RULES, parents: BOOLEAN, protected: BOOLEAN };
 const DELETE_RULES: Rules = { ...VERSION_RULES, recursive: BOOLEAN };
 const LOCK_RULES: Rules = { ...CONTENDER_RULES, mode: oneOf('exclusive', 'shared', 'write') };
+const PERIOD = integer(PERIOD_MS_MIN, PERIOD_MS_MAX);
 const PERMITS = integer(1);
 const RECONFIG_RULES: Rules = {
   add: ARRAY,
@@ -300,6 +303,26 @@ export class LibraryClient implements api.Client {
       return acquirePermit(this.#watches, path, options);
     },
   );
+
+  async oncePer(
+    path: string,
+    options: api.OncePerOptions,
+    work: (lock: api.Lock) => unknown,
+  ): Promise<boolean> {
+    check('options', options, OBJECT);
+    check('periodMs', options.periodMs, PERIOD);
+    check('the callback', work, FUNCTION);
+    const run = this.#acquireMethod({ ...RECIPE_RULES, id: STRING, periodMs: PERIOD }, () =>
+      acquirePeriod(this.#connection, path, options),
+    );
+    try {
+      await run(path, options, work);
+      return true;
+    } catch (error) {
+      if (error instanceof PeriodTaken) return false;
+      throw error;
+    }
+  }
 
   async contenders(path: string, options?: api.ReadOptions): Promise<api.Contender[]> {
     return await this.#read(path, options, (client) => readContenders(client, path));

@@ -129,6 +129,21 @@ interopTest(
       }
     });
 
+    await t.test('a lock with the record of a period', async () => {
+      const webUi = new WebUiClient(await awaitAdminPort(ensemble, 1));
+      for (const [index, party] of [curator, kazoo].entries()) {
+        const path = `/periodic/${index}`;
+        const hasRun = await zk.oncePer(path, { periodMs: 3_600_000 }, async () => {
+          const { lock }: { lock?: ShownLock } = await webUi.get(`lock?path=${path}`);
+          assert.deepEqual([lock?.kind, lock?.count], ['lock', 1]);
+          assert.equal(await party('try', path, 'exclusive'), 'busy');
+        });
+        assert.ok(hasRun);
+        assert.equal(await party('take', path, 'exclusive'), 'held');
+        await party('release', path, 'exclusive');
+      }
+    });
+
     await t.test('three contenders lose no update under one lock', async () => {
       const log = zk.node('/log');
       await log.set('');

@@ -46,6 +46,13 @@ interface Place {
 /** Resolves to true when it is the contender's turn, or to false if its znode is gone. */
 type AwaitTurn = (own: CreatedInSession) => Promise<boolean>;
 
+/** A further znode on which it depends whether a contender keeps waiting. */
+export interface WaitCondition {
+  readonly path: string;
+  /** Watches `path` with the session's watcher, and rejects to end the wait. */
+  check(own: CreatedInSession): Promise<void>;
+}
+
 export async function acquireLock(
   connection: Connection,
   path: string,
@@ -53,6 +60,7 @@ export async function acquireLock(
   options: ContenderOptions,
   deadline = waitDeadline(connection, options),
   root = path,
+  condition?: WaitCondition,
 ): Promise<HeldLock> {
   const place = { root, prefix: childPath(path, marker) };
   return await contend(connection, place, options, deadline, async (own) => {
@@ -67,7 +75,7 @@ export async function acquireLock(
         .findLast((name) => !(READER.test(name) && READER.test(ownName)));
       if (blocker === undefined) return true;
       if (options.ifAvailable) throw new PicketError('NotAvailable', { path });
-      await awaitChange(connection, own, childPath(path, blocker), deadline);
+      await awaitChange(connection, own, childPath(path, blocker), deadline, condition);
     }
   });
 }
@@ -207,18 +215,22 @@ async function contendOnce(
   }
 }
 
-/** Waits until the blocker or the contender's own znode changes, or the session ends. */
+/** Waits until the blocker, the contender's or the condition's znode changes, or the session ends. */
 async function awaitChange(
   connection: Connection,
-  { path: ownPath, session }: CreatedInSession,
+  own: CreatedInSession,
   blocker: string,
   deadline: Deadline,
+  condition: WaitCondition | undefined,
 ): Promise<void> {
+  const { session } = own;
   const cleanups: (() => void)[] = [];
   const changed = new Promise((resolve) => {
-    cleanups.push(session.listen(blocker, resolve), session.listen(ownPath, resolve));
+    cleanups.push(session.listen(blocker, resolve), session.listen(own.path, resolve));
+    if (condition) cleanups.push(session.listen(condition.path, resolve));
   });
   try {
+    await condition?.check(own);
     // `exists` would leave a watch behind if the blocker is already gone.
     const watch = (client: ZooKeeperClient) =>
       client.getData(blocker, session.watcher).catch(nullIfMissing);

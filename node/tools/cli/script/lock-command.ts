@@ -19,6 +19,8 @@ import { exitCodeOf, Signals } from './signals.ts';
 
 /** Connecting and taking a free lock each take time, however little remains of `--wait`. */
 const STEP_MS_MIN = 1000;
+/** A scheduled job is not called again soon, so it outwaits even a slow election. */
+const ONCE_PER_CONNECT_MS_MAX = 60_000;
 
 interface ContenderOptions extends ConnectionOptions, Required<TreeOptions> {
   readonly id?: string;
@@ -36,6 +38,8 @@ export interface LockOptions extends ContenderOptions {
   /** In milliseconds. */
   readonly wait?: number;
   readonly conflictExitCode: number;
+  /** In milliseconds. */
+  readonly oncePer?: number;
 }
 
 export interface ElectOptions extends ContenderOptions {
@@ -51,33 +55,41 @@ export function runLock(
   command: readonly string[],
   options: LockOptions,
 ): Promise<number> {
-  const { id, shared, nonblock, wait, containerAncestors } = options;
+  const { id, shared, nonblock, wait, oncePer, containerAncestors } = options;
   const ifAvailable = nonblock || wait === 0;
   const waitMs = ifAvailable ? undefined : wait;
-  const connectMs = waitMs && Math.max(waitMs, STEP_MS_MIN);
+  const scheduledMs = Math.min(Math.floor((oncePer ?? 0) / 4), ONCE_PER_CONNECT_MS_MAX);
+  const connectMs = waitMs
+    ? Math.max(waitMs, STEP_MS_MIN)
+    : Math.max(options.sessionTimeout, scheduledMs);
   const startMs = performance.now();
   const contender = { ...options, connectMs };
   return contend('lock', path, command, contender, async ({ client, signals, run }) => {
     const elapsedMs = Math.floor(performance.now() - startMs);
-    const lockOptions = {
+    const common = {
       id,
       containerAncestors,
-      mode: shared ? 'shared' : 'exclusive',
-      ifAvailable,
       timeoutMs: waitMs && Math.max(waitMs - elapsedMs, Math.min(waitMs, STEP_MS_MIN)),
       signal: signals.interrupted,
-    } as const;
+    };
+    const acquire = (work: Contention['run']): Promise<unknown> =>
+      oncePer === undefined
+        ? client.lock(path, { ...common, mode: shared ? 'shared' : 'exclusive', ifAvailable }, work)
+        : client.oncePer(path, { ...common, periodMs: oncePer }, work);
     try {
       // If the release fails, closing the session releases the lock.
-      const { exitCode, isLost } = await hold((work) => client.lock(path, lockOptions, work), run);
+      const { exitCode, isLost } = await hold(acquire, run);
       return isLost ? ExitCode.lockLost : exitCode;
     } catch (error) {
       const isBusy = ifAvailable
         ? isError(error, 'NotAvailable')
-        : wait !== undefined && isError(error, 'Timeout') && client.state === 'connected';
-      // Print nothing, like flock(1), or cron would send mail whenever another board ran the job.
-      if (isBusy) return options.conflictExitCode;
-      throw error;
+        : (wait ?? oncePer) !== undefined &&
+          isError(error, 'Timeout') &&
+          client.state === 'connected';
+      if (!isBusy) throw error;
+      // Report only a missed period. Otherwise, cron would mail whenever another board ran the job.
+      if (oncePer !== undefined) notify('lock', `the command is due, but ${path} is still locked`);
+      return options.conflictExitCode;
     }
   });
 }
@@ -139,15 +151,17 @@ interface Contention {
 
 /** Runs the command in a callback, for which the library keeps a lost lock's znode to the end. */
 async function hold(
-  acquire: (work: Contention['run']) => Promise<GuardResult>,
+  acquire: (work: Contention['run']) => Promise<unknown>,
   run: Contention['run'],
 ): Promise<GuardResult & { releaseError?: unknown }> {
   let running: Promise<GuardResult> | undefined;
   try {
-    return await acquire((lock) => {
+    await acquire((lock) => {
       running = run(lock);
       return running;
     });
+    // With --once-per, another call may have had this period.
+    return (await running) ?? { exitCode: 0, isLost: false };
   } catch (error) {
     if (running === undefined) throw error;
     return { ...(await running), releaseError: isError(error, 'LockLost') ? undefined : error };

@@ -13,6 +13,7 @@ import type { WatchOptions } from './watch-command.ts';
 import type { ListOptions, RemoveOptions, SetOptions, ZnodeOptions } from './znode-command.ts';
 
 const WEEK_MS = 7 * 24 * HOUR_MS;
+const MONTH_MS = 31 * 24 * HOUR_MS;
 
 export function addScriptCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const add = (name: string, description: string, example: string): Command =>
@@ -109,7 +110,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     .option('-n, --nonblock', 'fail instead of waiting', false)
     .option(
       '-w, --wait <time>',
-      'fail after waiting this long (default: no limit)',
+      'fail after waiting this long (default: no limit, or a quarter of --once-per)',
       durationParser(0, WEEK_MS),
     )
     .option(
@@ -118,7 +119,20 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
       wholeNumber(0, 255),
       ExitCode.lockBusy,
     )
-    .action(async (path: string, command: string[], options: LockOptions) => {
+    .option(
+      '--once-per <time>',
+      'exit with 0 instead if the command has started in this period, on any board',
+      durationParser(100, MONTH_MS),
+    )
+    .action(async (path: string, command: string[], options: LockOptions, self: Command) => {
+      if (options.oncePer !== undefined && options.shared) {
+        self.error('error: --once-per needs an exclusive lock; omit --shared');
+      }
+      if (options.oncePer !== undefined && (options.nonblock || options.wait === 0)) {
+        self.error(
+          'error: omit --nonblock or --wait 0; --once-per waits only while the command is due',
+        );
+      }
       const { runLock } = await import('./lock-command.ts');
       setExitCode(await runLock(path, command, options));
     });

@@ -14,6 +14,7 @@ import { CONNECTION_CASES } from './connection-cases.ts';
 import { FAILOVER_CASES } from './failover-cases.ts';
 import { type Cases, eventually, fails, next, runCase } from './library-bench.ts';
 import { LOCK_CASES } from './lock-cases.ts';
+import { ONCE_PER_CASES } from './once-per-cases.ts';
 import { OPERATION_CASES } from './operation-cases.ts';
 import { PARENT_CASES } from './parent-cases.ts';
 import { BACKOFF_CASES, UPDATE_CASES } from './update-cases.ts';
@@ -22,6 +23,7 @@ import { WATCH_CASES } from './watch-cases.ts';
 const CASES = {
   ...CONNECTION_CASES,
   ...LOCK_CASES,
+  ...ONCE_PER_CASES,
   ...WATCH_CASES,
   ...OPERATION_CASES,
   ...PARENT_CASES,
