@@ -5,6 +5,7 @@ import { connect } from '../../../node/client/library/index.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
+import { TcpProxy } from '../../helpers/net/tcp-proxy.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { FAKETIME, fakeDateEnv, setDate, withDate } from '../../helpers/system/faked-date.ts';
@@ -42,9 +43,16 @@ test('exit codes and other options', { timeout: 300_000 }, async (t) => {
 test('a call outwaits an outage that is longer than its session timeout', async (t) => {
   const fixture = await ScriptFixture.start();
   t.after(() => fixture.stop());
-  // The call abandons each silent connection only after its session timeout.
-  const server = await fixture.silentServer(t, 2);
-  const words = `lock /job --once-per 1h --session-timeout 8 --server ${server}`;
+  const port = Number(fixture.client.server?.split(':').at(-1));
+  const proxy = new TcpProxy();
+  let endMs: number | undefined;
+  await proxy.listen((socket) => {
+    endMs ??= performance.now() + 9000;
+    if (performance.now() < endMs) socket.destroy();
+    else proxy.connect(socket, port).forward();
+  });
+  t.after(() => proxy.close());
+  const words = `lock /job --once-per 1h --session-timeout 8 --server ${proxy.connectString}`;
   assert.equal(await fixture.start(t, words, 'echo ran').awaitSuccess(), 'ran\n');
 });
 
