@@ -33,8 +33,11 @@ export interface BoardOptions {
 
 export class Board extends BoardShell {
   readonly wifiAddress: string;
+  /** The image of the root file system. */
+  readonly card: string;
+  /** The image of /boot/firmware, if the card has that partition. */
+  readonly bootPartition: string;
   private readonly options: BoardOptions;
-  private readonly card: string;
   private readonly mountPoint: string;
   private readonly cgroup: string;
   /** Undefined while the board is off, after a power cut or a shutdown. */
@@ -45,6 +48,7 @@ export class Board extends BoardShell {
     this.wifiAddress = addressOf(100 + number);
     this.options = options;
     this.card = path.join(options.dir, `${this.name}.img`);
+    this.bootPartition = path.join(options.dir, `${this.name}-boot.img`);
     this.mountPoint = path.join(options.dir, `${this.name}.mount`);
     this.cgroup = path.join(cgroupOfLab(options.labPid), this.name);
     this.addWifi();
@@ -70,7 +74,7 @@ export class Board extends BoardShell {
     // Take the links down first, or the kernel would close the killed processes' connections.
     this.setConnected(false);
     if (container !== undefined) {
-      await this.cutDiskPower(container);
+      await Promise.all(['/', '/boot/firmware'].map((it) => this.cutDiskPower(it)));
       await container.stop();
     }
     if (fs.existsSync(this.cgroup)) {
@@ -78,14 +82,21 @@ export class Board extends BoardShell {
       await run(program, args);
     }
     this.removeAddedAddresses();
-    await until(`the kernel to release the card of ${this.name}`, TIMEOUT_MS, async () => {
-      return (await run('losetup', ['--associated', this.card])) === '';
-    });
+    for (const file of [this.card, this.bootPartition]) {
+      await until(`the kernel to release ${file}`, TIMEOUT_MS, async () => {
+        return (await run('losetup', ['--associated', file])) === '';
+      });
+    }
   }
 
-  /** Boots the board unless it is already running. Resolves when ssh responds. */
+  /** Boots the board unless it is already running, and does not log in. */
+  plugIn(): Program {
+    return this.container ?? this.boot();
+  }
+
+  /** Like `plugIn`, but resolves when ssh responds. */
   async powerOn(): Promise<void> {
-    const container = this.container ?? this.boot();
+    const container = this.plugIn();
     await until(`ssh on ${this.name}`, TIMEOUT_MS, () => {
       if (this.container !== container)
         throw new Error(`${this.name} did not boot:\n${container.output}`);
@@ -95,9 +106,25 @@ export class Board extends BoardShell {
 
   /** Cuts the power, and boots from a freshly flashed card. */
   async reflash(imageFile = this.options.image.file): Promise<void> {
+    await this.flash(imageFile);
+    await this.powerOn();
+  }
+
+  /**
+   * Cuts the power, and writes the card. With `bootDir`, it gets a boot partition with those files.
+   * That is ext4, because not every kernel has FAT; both keep the bytes of a deleted file.
+   */
+  async flash(imageFile: string, bootDir?: string): Promise<void> {
     await this.cutPower();
     await run('cp', ['--sparse=always', '--remove-destination', imageFile, this.card]);
-    await this.powerOn();
+    fs.rmSync(this.bootPartition, { force: true });
+    if (bootDir !== undefined)
+      await run('mkfs.ext4', ['-q', '-b', '4096', '-d', bootDir, this.bootPartition, '256M']);
+  }
+
+  /** Where this machine sees a file of the running board's card, without logging in. */
+  pathOnCard(file: string): string {
+    return path.join('/proc', `${this.container?.pid}`, 'root', this.mountPoint, file);
   }
 
   /** The link outlives the rig. Its metric is NetworkManager's, so routes prefer eth0. */
@@ -131,9 +158,9 @@ export class Board extends BoardShell {
     }
   }
 
-  private async cutDiskPower(container: Program): Promise<void> {
-    const mountPath = path.join('/proc', `${container.pid}`, 'root', this.mountPoint);
-    // The card may not be mounted yet.
+  private async cutDiskPower(mountPoint: string): Promise<void> {
+    const mountPath = this.pathOnCard(mountPoint);
+    // The partition may not exist, or not be mounted yet.
     if (!fs.existsSync(path.join(mountPath, 'lost+found'))) return;
     const [program, ...args] = cutCardPower(mountPath);
     await run(program, args);
@@ -148,6 +175,7 @@ export class Board extends BoardShell {
     const env = {
       NAME: this.name,
       CARD: this.card,
+      BOOT_PARTITION: this.bootPartition,
       TREE: this.mountPoint,
       CGROUP: this.cgroup,
       CGROUP_ROOT,

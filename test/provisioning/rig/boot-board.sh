@@ -7,6 +7,7 @@ set -eu
 mkdir -p "$CGROUP" "$TREE"
 echo $$ >"$CGROUP/cgroup.procs"
 mount -o loop,errors=remount-ro "$CARD" "$TREE"
+[ ! -e "$BOOT_PARTITION" ] || mount -o loop "$BOOT_PARTITION" "$TREE/boot/firmware"
 
 # What the Raspberry Pi Imager adds to a new card.
 if [ ! -d "$TREE/home/pi/.ssh" ]; then

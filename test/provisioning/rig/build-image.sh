@@ -3,6 +3,7 @@
 #   build-image.sh OUT base SUITE MMDEBSTRAP-ARGUMENTS…   OUT/card.img and the repository OUT/apt
 #   build-image.sh OUT zookeeper CARD APT                 OUT/card.img: CARD with Apache ZooKeeper
 #   build-image.sh OUT provisioned CARD APT PACKAGE       OUT/card.img: CARD with chrony and Picket
+#   build-image.sh OUT cloud CARD APT                     OUT/card.img: CARD with cloud-init
 # It mounts file systems, so it has to run in a mount namespace of its own.
 set -eu
 
@@ -12,6 +13,7 @@ INSTALLED=$INSTALLED,avahi-daemon,libnss-mdns
 ZOOKEEPER='zookeeper zookeeperd default-jre-headless'
 BROKER='mosquitto mosquitto-clients keepalived'
 OFFERED="chrony dnsmasq $BROKER polkitd gpiod dphys-swapfile acl libatomic1 iw libfaketime $ZOOKEEPER"
+OFFERED="$OFFERED cloud-init"
 
 base() {
   suite=$1
@@ -74,6 +76,25 @@ zookeeper() {
 
 provisioned() {
   extend "$1" "$2" chrony 'cat >/tmp/picket.deb; dpkg -i /tmp/picket.deb; rm /tmp/picket.deb' <"$3"
+}
+
+# The data source is that of Raspberry Pi OS 13, so cloud-init asks no metadata service. The rig
+# owns the network and the partitions. Because .ssh exists, boot-board.sh leaves the host name and
+# the ssh key to cloud-init.
+cloud() {
+  extend "$1" "$2" cloud-init 'cat >/etc/cloud/cloud.cfg.d/99-rig.cfg
+    mkdir -p /boot/firmware; install -d -o pi -g pi -m 700 /home/pi/.ssh
+    echo raspberrypi >/etc/hostname; : >/etc/machine-id' <<'YAML'
+datasource_list: [ NoCloud, None ]
+datasource:
+  NoCloud:
+    seedfrom: file:///boot/firmware/
+ssh_deletekeys: false
+network: {config: disabled}
+growpart: {mode: "off"}
+resize_rootfs: false
+locale: false
+YAML
 }
 
 # extend CARD APT PACKAGES COMMANDS

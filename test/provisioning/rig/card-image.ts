@@ -34,6 +34,11 @@ export async function buildProvisionedCard({ file, repositoryDir }: CardImage): 
   return path.join(await buildLayer(BUILD_SCRIPT, 'provisioned', ...args), 'card.img');
 }
 
+/** Resolves to a copy of the card with cloud-init, which reads the board's boot partition. */
+export async function buildCloudInitCard({ file, repositoryDir }: CardImage): Promise<string> {
+  return path.join(await buildLayer(BUILD_SCRIPT, 'cloud', file, repositoryDir), 'card.img');
+}
+
 /** Resolves to the folder with the ARM board's card and kernels. Debian 12 has no 16 KB kernel. */
 export async function buildArmImage(): Promise<string> {
   return await buildLayer(ARM_BUILD_SCRIPT, 'arm', 'trixie', ...(await aptArguments('trixie')));

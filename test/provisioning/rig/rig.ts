@@ -22,6 +22,8 @@ export interface RigOptions {
    * package, but no configuration. `reflash` still gives a blank card.
    */
   readonly provisioned?: boolean;
+  /** Leaves the boards off and without cards, for a trial that calls `flash` itself. */
+  readonly unplugged?: boolean;
   /** Read-only bind mounts for every board: `PATH` or `LOCAL_PATH:BOARD_PATH`. */
   readonly binds?: readonly string[];
 }
@@ -64,6 +66,7 @@ export class Rig {
       ssh,
     );
     running = rig;
+    if (rigOptions.unplugged) return rig;
     const boots = await Promise.allSettled(rig.boards.map((board) => board.reflash(firstCard)));
     const failed = boots.find((boot) => boot.status === 'rejected');
     if (failed === undefined) return rig;
