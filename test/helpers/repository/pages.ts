@@ -28,6 +28,7 @@ export const ON_SYSTEMD = [
   'docs/use/shell-scripts.md#a-highly-available-service',
   'docs/use/mqtt-failover.md',
   'docs/start/install.md',
+  'docs/start/unattended.md',
 ];
 
 /** The manual and the top-level documents, except the changelog. */
