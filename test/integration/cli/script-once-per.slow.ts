@@ -23,7 +23,7 @@ test('exit codes and other options', { timeout: 300_000 }, async (t) => {
   await fixture.client.lock('/held');
   const results: [words: string, code: number, output: RegExp][] = [
     [`/job --once-per 1h -- sh -c 'echo $PICKET_LOCK_PATH; exit 7'`, 7, /^\/job\/.*lock-\d+\n$/],
-    ['/job --once-per 1h -E 9 -w 60 -- echo ran', 0, /^$/],
+    ['/job --once-per 1d -E 9 -w 60 -- echo ran', 0, /^$/],
     ['/job -n -- echo ran', 0, /^ran\n$/],
     ['/new --server $PICKET_SERVER/chroot --once-per 744h -- echo ran', 0, /^ran\n$/],
     ['/held --once-per 1h -w 3 -E 9 -- echo ran', 9, /^picket lock: the command is due, .*\n$/],

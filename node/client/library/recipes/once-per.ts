@@ -3,9 +3,9 @@
  * contains it, and the lock's child `once-per` records the end of the last one. A call before that
  * end is skipped. Stretches never overlap, so frequent calls get one start per period.
  *
- * A stretch is centered on its start, unless the previous one is in the way. The boundaries thus
- * keep away from a schedule's calls, at whatever minute: calls that are less than half a period
- * apart get one start, and calls that are late by less than that do not displace the next ones.
+ * A stretch is centered on its start, unless the previous one is in the way. A schedule thus keeps
+ * the boundaries away from its calls, at whatever minute: calls less than half a period apart get
+ * one start, and calls that are late by less than that do not displace the next ones.
  */
 
 import os from 'node:os';

@@ -1,13 +1,13 @@
-/** Durations on the command line: `30s`, `10m`, `2h`, or seconds without a unit, as in flock. */
+/** Durations on the command line: `30s`, `10m`, `2h`, `1d`, or seconds without a unit, as in flock. */
 import { InvalidArgumentError, Option } from 'commander';
 
 export const HOUR_MS = 3_600_000;
-const UNIT_MS: Readonly<Record<string, number>> = { m: 60_000, h: HOUR_MS };
+const UNIT_MS: Readonly<Record<string, number>> = { m: 60_000, h: HOUR_MS, d: 24 * HOUR_MS };
 
 /** Parses to whole milliseconds. */
 export function durationParser(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
-    const [, count, unit = ''] = /^(\d+|\d*\.\d+)([smh]?)$/.exec(text) ?? [];
+    const [, count, unit = ''] = /^(\d+|\d*\.\d+)([smhd]?)$/.exec(text) ?? [];
     const ms = Number(count) * (UNIT_MS[unit] ?? 1000);
     if (ms >= minMs && ms <= maxMs) return Math.ceil(ms);
     const range = `from ${minMs / 1000}s to ${maxMs / HOUR_MS}h`;

@@ -110,7 +110,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     .option('-n, --nonblock', 'fail instead of waiting', false)
     .option(
       '-w, --wait <time>',
-      'fail after waiting this long (default: no limit, or a quarter of --once-per)',
+      'fail after waiting this long (default: no limit, except with --once-per)',
       durationParser(0, WEEK_MS),
     )
     .option(
@@ -121,7 +121,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     )
     .option(
       '--once-per <time>',
-      'exit with 0 instead if the command has started in this period, on any board',
+      'for a scheduled job: skip it, and exit with 0, if any board has started it in this period',
       durationParser(100, MONTH_MS),
     )
     .action(async (path: string, command: string[], options: LockOptions, self: Command) => {
