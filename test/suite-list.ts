@@ -22,7 +22,7 @@ const INSTALL = 'helpers/interop/install';
 export const FIRST_TIER: readonly string[] = [
   ...['quick', 'simulator', 'slow', 'interop', 'soak', 'recovery', 'interrupted-recovery'],
   ...['restart', 'durability', 'elections', 'all-damage', 'old-programs', 'packages', 'audit'],
-  ...['first-hour', 'second-day', 'rollback'].map((it) => `provisioning/${it}`),
+  ...['first-hour', 'unattended', 'second-day', 'rollback'].map((it) => `provisioning/${it}`),
 ];
 
 /** `release` runs all of these, and each provisioning trial separately. */
@@ -95,7 +95,7 @@ export const SUITES = {
   joining: {
     about: '`picket init`, `invite`, `join` and `leave` with mistakes and interruptions; root',
     steps: ['--long membership/joining'],
-    minutes: 10,
+    minutes: 15,
   },
   restart: {
     about: '`picket restart` from 0.4.0, with a paused command, and without a quorum',

@@ -39,6 +39,10 @@ test('blank boards form an ensemble in any order, and a reflashed one founds non
   const causes =
     /only 1 of 3 boards .* no ensemble.*a board is missing.*reflashed card.*--replace/s;
   await a.refuses(`${init} --for 1`, ExitCode.unreachable, causes);
+  const blank = await SetupBoard.create();
+  const [tooFew, caller] = [a.start(`${init} --for 10`), blank.start(join)];
+  assertExit(await tooFew.awaitExit(TIMEOUT_MS), ExitCode.unreachable, /only [12] of 3 boards/);
+  await caller.stop();
   // Both a finished member and one that is told to join must forbid founding.
   for (const line of [join, join.replace(' --unattended', '')]) {
     const waiting = a.start(init);
