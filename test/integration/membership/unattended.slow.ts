@@ -82,7 +82,7 @@ test('an interrupted invitation opens again, and an expired one does not', async
   await c.refuses(`${join} --for 1`, ExitCode.unreachable, /run out: found no invit.*--replace/);
   const [, remedy = ''] = / (invite .*)/.exec(expired.output) ?? [];
   const late = c.succeeds(join, /Joined as server 3/);
-  const invitation = a.start(`${remedy} --port ${port}`);
+  const invitation = a.start(remedy);
   await late;
   await invitation.stop();
 
@@ -91,11 +91,24 @@ test('an interrupted invitation opens again, and an expired one does not', async
   await c.server?.stop();
   await a.succeeds(init, /all boards have joined/);
   fs.writeFileSync(c.path('unfinished-setup'), 'join\n');
+  const unrelated = a.start(`invite --port ${port}`);
+  await unrelated.waitFor(/Ctrl-C/);
   await c.succeeds(join, /Joined as server 3/);
+  await unrelated.stop();
   await c.server?.stop();
   fs.writeFileSync(c.path('unfinished-setup'), 'join\n');
   await a.succeeds('members remove 3 --force');
   await c.refuses(`${join} --for 1`, ExitCode.unreachable, /found no invitation/);
+});
+
+test('the invitation stays open for a second board that is listed, but has no vote yet', async () => {
+  const [a, b] = await threeBoards();
+  const { init, join } = await planUnattended(2);
+  const [first, second] = [a.start(init), b.start(join, {}, false)];
+  await second.waitFor(/Start the server/, TIMEOUT_MS);
+  await Promise.all([first.stop(), second.stop()]);
+  assertExit(await a.run(`${init} --for 2`), ExitCode.unreachable, /with 1 of 2 boards/);
+  await b.succeeds(join, /Voters: servers 1 and 2/);
 });
 
 test('a wrong or malformed secret, and options that do not fit, get an error', async () => {

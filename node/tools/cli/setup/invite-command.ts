@@ -51,7 +51,7 @@ export interface Invitation {
   readonly secret: string | undefined;
   /** They follow the invitation, because scripts take the first `picket join` in the output. */
   readonly notes?: readonly string[];
-  /** For `init --unattended`: the invitation ends once this many boards have served. */
+  /** For `init --unattended`: the invitation ends once this many boards have joined. */
   readonly boards?: number;
 }
 
@@ -81,7 +81,7 @@ export async function invite(
     !attempt(
       () => board.clusterKey === secrets.clusterKey && board.superLogin === secrets.superLogin,
     );
-  const served = new Set((await requireServer(board)).boards.map(({ sid }) => sid));
+  await requireServer(board);
   const report =
     boards === undefined
       ? (error: unknown): void => notify(board.command, errorMessage(error))
@@ -97,13 +97,14 @@ export async function invite(
     end = done;
   });
   let queue = Promise.resolve();
+  const joined = new Set<number>();
   const listener = await listen(
     { host: listenHostOf(host), port },
     {
       onChannel: (channel) => {
         if (isOutdated()) return end(OUTDATED);
         queue = queue.then(() =>
-          admit(board, secrets, channel)
+          admit(board, secrets, channel, joined)
             .catch(report)
             .finally(() => channel.close()),
         );
@@ -124,7 +125,7 @@ export async function invite(
     const isComplete = async (): Promise<boolean> => {
       const joins = queue;
       await joins;
-      return hasEnded || ((await countServed(board, served)) >= boards && joins === queue);
+      return hasEnded || ((await countJoined(board, joined)) >= boards && joins === queue);
     };
     poll(Infinity, isComplete).then(() => end(COMPLETE), report);
   }
@@ -134,9 +135,10 @@ export async function invite(
   clearTimeout(timer);
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
   await queue;
-  // Boards that wait with this secret would give up at another one.
-  const again = boardCommand(board, 'invite') + secretOption(options);
-  if (boards !== undefined) finishUnattended(board, reason, `${served.size} of ${boards}`, again);
+  // Boards may still be waiting for this port and secret.
+  const portOption = port === INVITATION_PORT || secret === undefined ? '' : ` --port ${port}`;
+  const again = boardCommand(board, 'invite') + portOption + secretOption(options);
+  if (boards !== undefined) finishUnattended(board, reason, `${joined.size} of ${boards}`, again);
   print(`The invitation ${reason}. To add more boards, run: ${again}`);
   if (isOutdated()) return;
   await updateMembers(board);
@@ -168,11 +170,16 @@ function secretOption({ secretFile }: InviteOptions): string {
   return secretFile === undefined ? '' : ` --secret-file ${shellQuote(path.resolve(secretFile))}`;
 }
 
-/** Asks the server, because a board may finish an interrupted join without the invitation. */
-async function countServed(board: LocalBoard, served: Set<number>): Promise<number> {
+/**
+ * Adds the boards that have joined in an earlier run, or without the invitation. Beside a single
+ * voter, an observer still needs the invitation: its promotion briefly removes it.
+ */
+async function countJoined(board: LocalBoard, joined: Set<number>): Promise<number> {
   const members = (await queryOwnServer(board))?.boards ?? [];
-  for (const { sid, role } of members) if (isServingRole(role)) served.add(sid);
-  return members.filter(({ sid }) => served.has(sid)).length;
+  const voters = members.filter(({ isObserver }) => !isObserver).length;
+  for (const { sid, role, isObserver } of members)
+    if (!isObserver || (voters > 1 && isServingRole(role))) joined.add(sid);
+  return members.filter(({ sid }) => joined.has(sid)).length;
 }
 
 /** Only an interrupted invitation opens again, or each boot would open one for a missing board. */
@@ -188,7 +195,12 @@ function finishUnattended(board: LocalBoard, reason: string, count: string, agai
   );
 }
 
-async function admit(board: LocalBoard, secrets: Secrets, channel: Channel): Promise<void> {
+async function admit(
+  board: LocalBoard,
+  secrets: Secrets,
+  channel: Channel,
+  joined: Set<number>,
+): Promise<void> {
   const message = await channel.receive(HANDSHAKE_TIMEOUT_MS);
   const { isMember } = message ?? {};
   if (message === null || isMember === true) return;
@@ -199,6 +211,7 @@ async function admit(board: LocalBoard, secrets: Secrets, channel: Channel): Pro
     if (step !== expected) return print(`${host} has not finished joining; see its output.`);
     await updateMembers(board);
   }
+  joined.add(sid);
   print(`${host} ${wasServing ? 'was already serving' : 'has joined'} as server ${sid}.`);
 }
 

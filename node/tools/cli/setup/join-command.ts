@@ -109,18 +109,15 @@ function runJoinUnattended(argument: string, options: JoinOptions): Promise<numb
     const address = await keepTrying(board, deadlineMs, () => chooseAddress(options.address));
     refuseForeignData(board, address);
     await keepTrying(board, deadlineMs, async () => {
-      const channel = await connect(inviter, secret).catch((error: unknown) => {
-        if (toFailure(error).exitCode === ExitCode.unreachable) return undefined;
-        throw new CommandError(
-          `${formatHostPort(inviter)} does not accept this secret`,
-          ExitCode.denied,
-          `Put the inviting board's secret into ${options.secretFile}, and repeat this command`,
-        );
-      });
-      if (channel === undefined) {
-        if (!(await resume(board, address, options))) throw noInvitation(board, inviter);
-      } else if (!(await join(board, channel, address, options).finally(() => channel.close())))
+      const channel = await connect(inviter, secret).catch(toFailure);
+      if (!(channel instanceof CommandError)) {
+        if (await join(board, channel, address, options).finally(() => channel.close())) return;
         throw new CommandError(IDS_TAKEN, ExitCode.unreachable, 'Repeat this command');
+      }
+      const resumed = resume(board, address, options);
+      if (channel.exitCode !== ExitCode.denied) {
+        if (!(await resumed)) throw noInvitation(board, inviter);
+      } else if (!(await resumed.catch(() => false))) throw refusedSecret(inviter, options);
     });
     await turnOnBackups(board);
     board.finish();
@@ -137,6 +134,14 @@ function runJoinUnattended(argument: string, options: JoinOptions): Promise<numb
 function refuseForeignData(board: LocalBoard, address: ServerSpec): void {
   if (board.hasData && earlierId(board, address) === null && storedMembers(board) === null)
     throw existingData(board);
+}
+
+function refusedSecret(inviter: HostPort, { secretFile }: JoinOptions): CommandError {
+  return new CommandError(
+    `${formatHostPort(inviter)} does not accept this secret`,
+    ExitCode.denied,
+    `Put the inviting board's secret into ${secretFile}, and repeat this command`,
+  );
 }
 
 function noInvitation(board: LocalBoard, inviter: HostPort): CommandError {

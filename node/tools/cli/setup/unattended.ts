@@ -87,5 +87,5 @@ export function reportOnce(board: LocalBoard): (error: unknown) => void {
 
 export function rejoinAdvice(board: LocalBoard): string {
   const join = boardCommand(board, 'join --replace HOST/SECRET');
-  return `run ${picket('invite')} on a member, and here: ${join}`;
+  return `run ${picket('invite', true)} on a member, and here: ${join}`;
 }
