@@ -129,8 +129,8 @@ function memberHasCalled(board: LocalBoard, source: string): CommandError {
   const lines = [
     `${source} is a member of an existing ensemble, ${NOT_FOUNDED}.`,
     `If this is a reflashed card of that ensemble, ${rejoinAdvice(board)}`,
-    `For a new ensemble, reflash that board too, or run ${picket('leave', true)} there. Then repeat ` +
-      'the commands on all boards.',
+    `For a new ensemble, reflash that board too, or run ${picket('leave', true)} there. ` +
+      'Then repeat the commands on all boards.',
   ];
   return CommandError.multiline(lines.join('\n'), ExitCode.conflict);
 }

@@ -4,7 +4,6 @@
  * The server has no join code: versioned reconfigurations add the member, and settle races.
  */
 
-import { formatHostPort, type HostPort } from '../../../client/session/connect-string.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import { listInterfaces } from '../../../common/names/interfaces.ts';
@@ -32,7 +31,6 @@ import { type LocalBoard, leaveRemedy } from '../../management/board/local-board
 import { isRunning, startServer } from '../../management/board/services.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { print } from '../../management/command/report.ts';
-import { toFailure } from '../../management/connection/failure.ts';
 import { planChange } from '../../management/members/change-plan.ts';
 import type { EnsembleAccess } from '../../management/members/ensemble-access.ts';
 import {
@@ -51,7 +49,6 @@ import { decodeOffer, type JoinerMembership, type JoinRequest } from './messages
 import { checkDomainOption, requireLiteralValues, retryChange, runSetup } from './setup-run.ts';
 import { planInheritedFiles } from './shared-files.ts';
 import { adoptSharedKeys } from './shared-keys.ts';
-import { keepTrying, rejoinAdvice, runUnattended } from './unattended.ts';
 
 export interface JoinOptions {
   readonly config: string;
@@ -70,12 +67,11 @@ type Offer = ReturnType<typeof decodeOffer>;
 
 /** Each board that joins through another invitation at the same time can take the offered id. */
 const OFFERS_MAX = 8;
-const IDS_TAKEN = 'other boards keep taking the offered id';
+export const IDS_TAKEN = 'other boards keep taking the offered id';
 /** From here on, the leader chooses the voters. */
 const VOTERS_MIN = 3;
 
 export function runJoin(argument: string, options: JoinOptions): Promise<number> {
-  if (options.unattended) return runJoinUnattended(argument, options);
   return runSetup('join', options.config, async (board) => {
     checkDomainOption(options.domain);
     requireLiteralValues(board);
@@ -91,70 +87,14 @@ export function runJoin(argument: string, options: JoinOptions): Promise<number>
   });
 }
 
-function runJoinUnattended(argument: string, options: JoinOptions): Promise<number> {
-  const read = () => {
-    if (options.secretFile === undefined)
-      throw new CommandError('--unattended needs --secret-file FILE');
-    return readInvitation(argument, options.secretFile);
-  };
-  const work = async (board: LocalBoard): Promise<void> => {
-    if (options.replace)
-      throw new CommandError(
-        '--replace is for a person who knows that the disk is gone; omit --unattended',
-      );
-    checkDomainOption(options.domain);
-    requireLiteralValues(board);
-    const { inviter, secret } = await read();
-    const deadlineMs = performance.now() + options.for;
-    const address = await keepTrying(board, deadlineMs, () => chooseAddress(options.address));
-    refuseForeignData(board, address);
-    await keepTrying(board, deadlineMs, async () => {
-      const channel = await connect(inviter, secret).catch(toFailure);
-      if (!(channel instanceof CommandError)) {
-        if (await join(board, channel, address, options).finally(() => channel.close())) return;
-        throw new CommandError(IDS_TAKEN, ExitCode.unreachable, 'Repeat this command');
-      }
-      const resumed = resume(board, address, options);
-      if (channel.exitCode !== ExitCode.denied) {
-        if (!(await resumed)) throw noInvitation(board, inviter);
-      } else if (!(await resumed.catch(() => false))) throw refusedSecret(inviter, options);
-    });
-    await turnOnBackups(board);
-    board.finish();
-  };
-  return runUnattended('join', options.config, work, async () => {
-    const { inviter, secret } = await read();
-    const channel = await connect(inviter, secret);
-    channel.send({ isMember: true });
-    channel.close();
-  });
-}
-
 /** Only the inviter can tell whether a member should give up its data. */
-function refuseForeignData(board: LocalBoard, address: ServerSpec): void {
+export function refuseForeignData(board: LocalBoard, address: ServerSpec): void {
   if (board.hasData && earlierId(board, address) === null && storedMembers(board) === null)
     throw existingData(board);
 }
 
-function refusedSecret(inviter: HostPort, { secretFile }: JoinOptions): CommandError {
-  return new CommandError(
-    `${formatHostPort(inviter)} does not accept this secret`,
-    ExitCode.denied,
-    `Put the inviting board's secret into ${secretFile}, and repeat this command`,
-  );
-}
-
-function noInvitation(board: LocalBoard, inviter: HostPort): CommandError {
-  return new CommandError(
-    `found no invitation at ${formatHostPort(inviter)}`,
-    ExitCode.unreachable,
-    'Check that address, and that the board there runs picket init or picket invite, and repeat ' +
-      `this command. If this is a member's reflashed card, ${rejoinAdvice(board)}`,
-  );
-}
-
 /** Returns false if another board has taken the id. */
-async function join(
+export async function join(
   board: LocalBoard,
   channel: Channel,
   address: ServerSpec,
@@ -181,31 +121,8 @@ async function join(
   return true;
 }
 
-/**
- * The invitation may have ended during a power cut, but a board that was added can finish alone.
- * Returns false for any other, because a person may have removed it.
- */
-async function resume(
-  board: LocalBoard,
-  address: ServerSpec,
-  options: JoinOptions,
-): Promise<boolean> {
-  const { servers } = board.config;
-  const sid = earlierId(board, address);
-  const own = servers.find((it) => it.sid === sid);
-  if (own === undefined) return false;
-  const ensemble = await accessEnsemble(
-    board,
-    servers.filter((it) => it !== own),
-  );
-  const listed = findServer((await ensemble.findLeader()).current, own.sid);
-  if (listed === undefined || !isSameAddress(listed, own)) return false;
-  print(`Joined as server ${own.sid}.`, ...(await finishJoin(board, ensemble, own, options.wait)));
-  return true;
-}
-
 /** Returns the summary of the ensemble. */
-async function finishJoin(
+export async function finishJoin(
   board: LocalBoard,
   ensemble: EnsembleAccess,
   own: ServerSpec,
@@ -373,7 +290,7 @@ async function promote(ensemble: EnsembleAccess, own: ServerSpec, waitMs: number
 }
 
 /** The id that this board's files already have for `address`, or null. */
-function earlierId(board: LocalBoard, address: ServerSpec): number | null {
+export function earlierId(board: LocalBoard, address: ServerSpec): number | null {
   const { config, ownSid } = board.read();
   return config.servers.find((it) => it.sid === ownSid && isSameAddress(it, address))?.sid ?? null;
 }

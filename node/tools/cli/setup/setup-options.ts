@@ -66,8 +66,10 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
     .action(async (invitation: string, options: JoinOptions, command: Command) => {
       if (!options.unattended && command.getOptionValueSource('for') === 'cli')
         command.error('error: --for needs --unattended');
-      const { runJoin } = await import('./join-command.ts');
-      setExitCode(await runJoin(invitation, options));
+      const run = options.unattended
+        ? (await import('./unattended-join-command.ts')).runJoinUnattended
+        : (await import('./join-command.ts')).runJoin;
+      setExitCode(await run(invitation, options));
     });
 
   define('leave', 'remove this board from its ensemble, and set its data aside')
