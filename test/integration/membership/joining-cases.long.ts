@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterEach, test } from 'node:test';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { assertExit, killedAt } from '../../helpers/commands/recover-command.ts';
-import { form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { diagnose, form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { FAKETIME, fakeDateEnv, setDate } from '../../helpers/system/faked-date.ts';
@@ -96,11 +96,12 @@ test('clocks in 1970 and repeated joins do no harm', {
   assert.match(`${a.server?.output}`, /1970-01-01/);
   await c.succeeds(join, /Tolerates 1 failure/);
   setDate(a.dir, '+0');
-  const times = () => ['zoo.cfg', 'cluster-key'].map((it) => fs.statSync(b.path(it)).mtime);
+  const state = () => [fs.statSync(b.file).mtime, b.read('cluster-key')];
   await b.succeeds(join);
-  const before = times();
+  const before = state();
   await b.succeeds(join, /already serving as server 2/);
-  assert.deepEqual(times(), before);
+  assert.deepEqual(state(), before);
+  assert.doesNotMatch(await diagnose(b), /has changed since/);
 });
 
 test('with one of two voters lost, join --replace names recover', async () => {
