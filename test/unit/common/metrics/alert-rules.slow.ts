@@ -141,7 +141,7 @@ describe('the alert rules', () => {
       codesIn(it),
     );
     const queries = [...RULES.map(({ expr }) => expr), ...DASHBOARD_QUERIES].join('\n');
-    const unlisted = (queries.match(/\w+(?=\{job)/g) ?? []).filter((name) => {
+    const unlisted = (queries.match(/(?<![\w:])\w+(?=\{job)/g) ?? []).filter((name) => {
       return !listed.includes(name) && !listed.includes(name.replace(/_(sum|count)$/, ''));
     });
     assert.deepEqual([...new Set(unlisted)], ['up', 'ALERTS', 'process_resident_memory_bytes']);
@@ -168,6 +168,27 @@ describe('the alert rules', () => {
     fs.writeFileSync(`${dir}/hours.yml`, promtoolFile('h', BY_HOUR));
     await run('promtool', ['check', 'config', path.join(DIR, 'prometheus.yml')]);
     await run('promtool', ['test', 'rules', `${dir}/minutes.yml`, `${dir}/hours.yml`]);
+  });
+
+  it('and the dashboard agree that a backup is old', { skip }, async () => {
+    const file = `${tempDir()}/dashboard.yml`;
+    const query = DASHBOARD_QUERIES.find((it) => it.includes(BACKUP)) ?? assert.fail();
+    const expr = `count((${query.replaceAll('$job', 'picket')}) > ${2 * DAY})`;
+    const tests = BY_HOUR.filter(([name]) => /backup|healthy/.test(name)).map(
+      ([name, series, firing]) => {
+        const [hours, alerts] = Object.entries(firing).at(-1) ?? assert.fail();
+        const red = alerts.includes('BackupOld') ? [{ labels: '{}', value: 1 }] : [];
+        return {
+          name,
+          interval: '1h',
+          input_series: inputSeries('picket', { ...HEALTHY, ...series }),
+          promql_expr_test: [{ eval_time: `${hours}h`, expr, exp_samples: red }],
+        };
+      },
+    );
+    const rules = [path.join(DIR, 'alerts.yml')];
+    fs.writeFileSync(file, stringify({ rule_files: rules, evaluation_interval: '1h', tests }));
+    await run('promtool', ['test', 'rules', file]);
   });
 });
 
