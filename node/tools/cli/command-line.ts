@@ -70,7 +70,7 @@ The manual:
         exitOnClosedOutput();
         process.stdout.write(text);
       },
-      outputError: (text, write) => write(filterSuggestions(text)),
+      outputError: (text, write) => write(filterError(text)),
     })
     .hook('preAction', (_program, command) => {
       // A server must keep running when the reader of its log exits.
@@ -329,8 +329,8 @@ function exitOnClosedOutput(): void {
 const SUGGESTION_PATTERN =
   /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
 
-/** Drops misleading suggestions: by edit distance, Commander offers `--forget` for `--force`. */
-function filterSuggestions(text: string): string {
+function filterError(text: string): string {
+  // Drop misleading suggestions: by edit distance, Commander offers `--forget` for `--force`.
   const filtered = text.replace(
     SUGGESTION_PATTERN,
     (_all, error: string, input: string, suggestions: string) => {
@@ -339,7 +339,8 @@ function filterSuggestions(text: string): string {
       return `${error}\n(${hint})`;
     },
   );
-  return printableLines(filtered);
+  // The value of a mistyped option can be a secret, and the message can end up in a log.
+  return printableLines(filtered.replace(/(unknown option '[^=]*)=.*'/s, "$1=…'"));
 }
 
 function addUpCommand(program: Command, setExitCode: (exitCode: number) => void): void {

@@ -76,6 +76,7 @@ for (const [argv, message] of [
   [['help', 'nosuch'], /unknown command or topic 'nosuch'/],
   [['log', 'help', 'dunp'], /unknown command 'dunp'\n\(Did you mean dump\?\)/],
   [['server', '--watch'], /unknown option '--watch'/],
+  [['join', 'board1', '--secret=c0ffee'], /^error: unknown option '--secret=…'$/m],
   [['up', '--peers', '0'], /whole number from 1 to 7/],
   [['up', '--base-port', '70000'], /whole number from 1 to 65535/],
   [['bench', '--server', 'a:b:c'], /more than one colon/],

@@ -50,7 +50,7 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
     const option = normalizePunctuation(name).replace(/^--(?=\w)/, '-');
     if (!option.startsWith('-')) break;
     if (inlineValue !== undefined && !OPTIONS_WITH_VALUE.has(option)) {
-      return failure(`unknown option ${argv[index]}; usage: ${CLI_USAGE}`);
+      return failure(`unknown option ${name}=…; usage: ${CLI_USAGE}`);
     }
     if (option === '-h' || option === '-help') return { kind: 'help' };
     if (option === '-r') readOnly = true;
