@@ -285,7 +285,7 @@ function readEnsemble(
   }
   const suffix = path.extname(file).slice(1);
   const version = /^[0-9a-f]{1,13}$/i.test(suffix) ? Number.parseInt(suffix, 16) : 0;
-  return readMembership(dynamic, standaloneEnabled, version);
+  return readMembership(dynamic, standaloneEnabled, version, settings);
 }
 
 /** The role in the server line takes precedence. The older peerType key is checked against it. */

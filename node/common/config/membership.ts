@@ -26,11 +26,15 @@ export function isMembershipKey(key: string): boolean {
   return hasTrait(key, 'member');
 }
 
-/** `configVersion` is 0 unless `settings` comes from a dynamic configuration file. */
+/**
+ * `configVersion` is 0 unless `settings` comes from a dynamic configuration file. `mainFile` is then
+ * the zoo.cfg that names it.
+ */
 export function readMembership(
   settings: Settings,
   standaloneEnabled: boolean,
   configVersion: number,
+  mainFile = settings,
 ): ParsedMembership {
   const servers = readServers(settings);
   const invalidKeys = [...settings.entries()]
@@ -45,7 +49,12 @@ export function readMembership(
   }
   const groups = readGroups(settings, servers);
   const weights = readWeights(settings, servers, groups);
-  const isReplicated = checkSize(settings, servers, standaloneEnabled, groups.size > 0);
+  const isReplicated = checkSize(settings, servers, standaloneEnabled);
+  // With automatic voters, the file may be outdated, so `picket check` counts the stored members.
+  if (isReplicated && !hasAutomaticVoters(mainFile)) {
+    const participants = servers.filter(({ role }) => role === 'participant').length;
+    warnOfVoterCount(settings, `server.${servers[0]?.sid}`, participants, groups.size > 0);
+  }
   return { ...base, groups, weights, isReplicated };
 }
 
@@ -205,7 +214,6 @@ function checkSize(
   settings: Settings,
   servers: readonly ServerSpec[],
   standaloneEnabled: boolean,
-  isHierarchical: boolean,
 ): boolean {
   const participants = servers.filter(({ role }) => role === 'participant').length;
   const observers = servers.length - participants;
@@ -228,9 +236,6 @@ function checkSize(
     const message = `${problem}; list at most ${learnersMax + 1}`;
     settings.warn(`server.${servers.at(-1)?.sid}`, message, { code: 'too-many-members' });
   }
-  // With automatic voters, the file may be outdated, so `picket check` counts the stored members.
-  if (!hasAutomaticVoters(settings))
-    warnOfVoterCount(settings, firstKey, participants, isHierarchical);
   return true;
 }
 

@@ -241,6 +241,16 @@ describe('a dynamic file', () => {
     assert.match(configText(config), /\nversion=10000001f$/);
   });
 
+  it('may list four voters if zoo.cfg turns on automatic voters', () => {
+    const files = { [file]: serverLines(4), '/d/myid': '1', '/key': '0123456789abcdef'.repeat(4) };
+    const lines = [
+      ...[`dynamicConfigFile=${file}`, 'reconfigEnabled=true', 'db.autocreate=false'],
+      ...['picket.cluster.tls=require', 'picket.cluster.keyFile=/key', ''],
+    ].join('\n');
+    assert.match(load(lines, files).warnings.join(), /4 participants/);
+    assert.doesNotMatch(load(`${lines}picket.voters=3`, files).warnings.join(), /participants/);
+  });
+
   it('is validated, with errors that name the file', () => {
     const key = `dynamicConfigFile=${file}\n`;
     assertRejected(key, /dynamicConfigFile=.*: does not exist/);
