@@ -282,7 +282,7 @@ function toBindable(server: Server, { purpose, log }: ListenerOptions): Bindable
 }
 
 function describeBindError(error: unknown, options: ListenerOptions): string {
-  const { setting } = options;
+  const setting = `${options.setting} in zoo.cfg`;
   const portName = describePort(options);
   switch (errorCode(error)) {
     case 'EADDRINUSE':

@@ -59,7 +59,9 @@ function explainConnectError(code: string, config: PeerConfig): Error {
       );
     }
     const command = `${picket('host')} ${shellQuote(file)}`;
-    const remedy = `run sudo systemctl restart picket-host, or as the server's user: ${command}`;
+    const remedy =
+      `run sudo systemctl restart picket-host, and ${picket('doctor', true)} if that fails. ` +
+      `Without systemd, run as the server's user: ${command}`;
     return new Error(`no host agent is listening on ${socket}; ${remedy}`);
   }
   return new Error(`cannot connect to ${socket} (${code}); see the host agent's log`);

@@ -47,7 +47,7 @@ function runPicket(...args: readonly string[]): { code: number | null; text: str
 describe('picket power', () => {
   it('names the setting that starts the full agent on a plain board', () => {
     const status = () => runPicket('power', 'status', '--config', config).text;
-    assert.match(status(), /no host agent is listening/);
+    assert.match(status(), /no host agent is listening.* doctor if that fails/s);
     configure('picket.host.agent=auto');
     assert.match(status(), /full host agent is off; .*config set picket\.host\.agent=always/s);
   });
