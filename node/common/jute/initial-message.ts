@@ -14,7 +14,7 @@ const PROTOCOL_MANY_ADDRESSES = -65535;
 const ADDRESS_BYTES_MAX = 2048;
 const HEAD_BYTES = 20;
 const TLS_HANDSHAKE_START = 0x1603;
-/** The advertised host, which nobody dials, distinguishes the kinds of probe. */
+/** The advertised host distinguishes the kinds of probe. With port 0, dialing it reaches nobody. */
 const PROBE_HOSTS = { incarnation: '0.0.0.0', ensemble: '0.0.0.1' } as const;
 
 export interface ElectionAddress {
