@@ -54,9 +54,10 @@ test('the service is set up by the commands in the manual', async () => {
     .flatMap(blocksOf)
     .filter(({ note }) => /board3/.test(note));
   const service = blocksOf(readPage('docs/use/shell-scripts.md#a-highly-available-service'));
-  await runBlocks(rig, [...setup, ...service]);
+  await runBlocks(rig, [...setup, ...service.slice(0, 1)]);
   assert.equal(await rig.board(1).sh('systemd-analyze verify scheduler.service'), '');
   await awaitRun(0);
+  await runBlocks(rig, service.slice(1));
 });
 
 type Step = (board: Board) => unknown;

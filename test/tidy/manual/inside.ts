@@ -25,6 +25,8 @@ const LONG_RUNNING: ReadonlyArray<readonly [command: RegExp, isReady: RegExp]> =
   [/^npm start/m, /Stop all/],
   // Subscribers get retained messages, so they may start late.
   [/^mosquitto_sub/m, /(?:)/],
+  // These run until Ctrl-C, and those that print begin with the current state.
+  [/^picket (watch|elect|lock -s) /, /(?:)/],
 ];
 /** Mosquitto must stay root, because its default user may not be mapped in the namespace. */
 const BROKER = 'listener 1883\nallow_anonymous true\nuser root\n';

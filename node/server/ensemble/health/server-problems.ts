@@ -23,7 +23,7 @@ const MIB = 1024 * 1024;
 const damageRemedy = (): string =>
   `until this is fixed, keep all servers running; see ${helpCommand('operate/recovery')}`;
 const brokerLimitsRemedy = (): string =>
-  `see also ${helpCommand('use/mqtt#turning-the-bridge-on')}, for the limits of brokers`;
+  `see also ${helpCommand('reference/mqtt#brokers')}, for the limits of brokers`;
 
 export function* serverProblems(reports: Reports): Findings {
   for (const board of reports.boards) yield* boardProblems(board, reports);

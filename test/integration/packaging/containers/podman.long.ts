@@ -11,6 +11,7 @@ import { packageVersion } from '../../../../node/tools/management/package-files.
 import { SMALL_JVM } from '../../../helpers/apache/apache.ts';
 import { ZOOKEEPER } from '../../../helpers/apache/versions.ts';
 import { softwareMissing } from '../../../helpers/interop/software.ts';
+import { blocksOf, readPage } from '../../../helpers/repository/pages.ts';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
 import { until } from '../../../helpers/system/processes.ts';
 import { SourceArchive } from '../source-archive.ts';
@@ -27,10 +28,16 @@ afterEach(() => podman.clear());
 after(() => podman.close());
 await buildImage(podman);
 
-test('the Compose file forms an ensemble that survives the removal of its leader', async () => {
+test('the Compose file forms an ensemble that survives the removal of its leader, and a restore', async () => {
   await buildBrokerImage(podman);
   const dir = path.join(podman.dir, 'picket');
   fs.cpSync(path.join(REPO_DIR, 'deploy/container'), dir, { recursive: true });
+  const backups = path.join(dir, 'backups');
+  await podman.start(['install', '-d', backups]).awaitSuccess();
+  await podman.start(['mount', '-t', 'tmpfs', '-o', 'uid=1000', 'tmpfs', backups]).awaitSuccess();
+  const file = path.join(dir, 'compose.yaml');
+  const text = fs.readFileSync(file, 'utf8');
+  fs.writeFileSync(file, text.replaceAll(':/datalog"', `$&, "${backups}:/backup"`));
   await compose(dir, 'up', '-d');
   const names = SIDS.map((sid) => `picket_picket${sid}_1`);
   const leader = await awaitLeader(names);
@@ -51,8 +58,19 @@ test('the Compose file forms an ensemble that survives the removal of its leader
   assert.equal(await podman.run('exec', leader, 'picket', 'get', '/lamp'), 'off');
   assert.match(await podman.run('exec', leader, 'picket', 'status'), /Healthy/);
   assert.match(await podman.run('exec', leader, 'picket', 'help', 'recovery'), /^# Recovery/);
-  await podman.run('exec', leader, 'picket', 'backup', '/logs', '--allow-same-disk');
+
+  const [block] = blocksOf(readPage('docs/start/containers.md#backups'));
+  const [backUp = '', restore = ''] = block?.text.replaceAll('docker compose ', '').split('\n') ?? [];
+  await compose(dir, ...backUp.split(' '));
+  const backup = await podman.run('exec', leader, 'ls', '/backup');
+  await podman.run('exec', leader, 'picket', 'set', '/lamp', 'broken');
   for (const name of names) await assertStops(name);
+  for (const sid of SIDS) {
+    const command = restore.replace('picket1', `picket${sid}`).replace('FILE', backup);
+    await compose(dir, ...command.split(' '), '--yes');
+  }
+  await podman.run('start', ...names);
+  assert.equal(await podman.run('exec', await awaitLeader(names), 'picket', 'get', '/lamp'), 'off');
 });
 
 test('npm run release saves an image that loads and runs', async () => {
