@@ -60,7 +60,8 @@ test('the Compose file forms an ensemble that survives the removal of its leader
   assert.match(await podman.run('exec', leader, 'picket', 'help', 'recovery'), /^# Recovery/);
 
   const [block] = blocksOf(readPage('docs/start/containers.md#backups'));
-  const [backUp = '', restore = ''] = block?.text.replaceAll('docker compose ', '').split('\n') ?? [];
+  const [backUp = '', restore = ''] =
+    block?.text.replaceAll('docker compose ', '').split('\n') ?? [];
   await compose(dir, ...backUp.split(' '));
   const backup = await podman.run('exec', leader, 'ls', '/backup');
   await podman.run('exec', leader, 'picket', 'set', '/lamp', 'broken');
