@@ -27,8 +27,8 @@ export function isMembershipKey(key: string): boolean {
 }
 
 /**
- * `configVersion` is 0 unless `settings` comes from a dynamic configuration file. `mainFile` is then
- * the zoo.cfg that names it.
+ * `configVersion` is 0 unless `settings` comes from a dynamic configuration file. `mainFile` is
+ * then the zoo.cfg that names it.
  */
 export function readMembership(
   settings: Settings,

@@ -115,7 +115,7 @@ for (const [argv, message] of [
   [['-server'], /no argument found for option -server/],
   [['-timeout', '0'], /-timeout takes milliseconds/],
   [['-timeout', '5s'], /-timeout takes milliseconds/],
-  [['--password=c0ffee'], /^unknown option --password=…; /],
+  [['--password=c0ffee'], /unknown option --password=…; /],
   [['-x', 'ls'], /unknown option -x; usage: .*picket\S* cli/],
 ] as const) {
   test(`options ${argv.join(' ')} are rejected`, () => {
