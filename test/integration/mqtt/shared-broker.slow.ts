@@ -180,6 +180,8 @@ describe('a shared broker', { skip: mosquittoSkipReason() }, () => {
     const second = await startLeadingBridge(url, two, { base: 'home-zk', limits });
     for (const tree of [one, two]) tree.set('/a', 'y');
     await Promise.all([awaitPublished(first, one.zxid), awaitPublished(second, two.zxid)]);
-    assert.match([...new Set(clientIds())].join(), /^home-zk-1,home-zk-1-[0-9a-f]{6}$/);
+    // A message that is in flight at two takeovers gets a trial, on a connection of its own.
+    const mainIds = new Set(clientIds().filter((it) => !it.endsWith('-trial')));
+    assert.match([...mainIds].join(), /^home-zk-1,home-zk-1-[0-9a-f]{6}$/);
   });
 });
