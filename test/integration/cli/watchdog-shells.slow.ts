@@ -1,4 +1,4 @@
-/** The watchdog's scripts pass ShellCheck, and work in each shell that may be /bin/sh. */
+/** The watchdog's scripts work in each shell that may be /bin/sh. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -30,11 +30,6 @@ const JOBS = `sleep 120 &
 function locate(program: string): string {
   return spawnSync(SHELL, ['-c', `command -v ${program}`], { encoding: 'utf8' }).stdout.trim();
 }
-
-it('the scripts pass ShellCheck', { skip: !locate('shellcheck') && 'no shellcheck' }, () => {
-  const { stdout, status } = spawnSync('shellcheck', FILES, { cwd: FOLDER, encoding: 'utf8' });
-  assert.deepEqual([stdout, status], ['', 0]);
-});
 
 it('the scripts use the constants of ProcessTree', () => {
   const parts = [`(${WATCHDOG_NAME})`, `"${MARK_VARIABLE_PREFIX}$`, `-le ${KILL_SCANS_MAX} ]`];

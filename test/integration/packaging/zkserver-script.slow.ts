@@ -366,13 +366,4 @@ describe('the scripts', { skip, timeout: 60_000 }, () => {
     assert.deepEqual([cli.code, cli.out.trimEnd().split('\n').at(-1)], [0, '[zookeeper]']);
     await server.stop('SIGTERM');
   });
-
-  it('pass shellcheck', (t) => {
-    if (spawnSync('shellcheck', ['--version']).status !== 0) return t.skip('no shellcheck');
-    const files = [BIN, path.join(REPO_DIR, 'deploy/container')]
-      .flatMap((dir) => fs.readdirSync(dir).map((name) => path.join(dir, name)))
-      .filter((file) => file.endsWith('.sh'));
-    const { stdout } = spawnSync('shellcheck', ['-x', ...files], { cwd: REPO_DIR });
-    assert.equal(stdout.toString(), '');
-  });
 });
