@@ -2,6 +2,8 @@
 # The sensor loop: all that is left of the host agent on a board without a UPS, relay or supervisor.
 # It records the output of vcgencmd, for which the server's sandbox has no device, and the hardware
 # description, and it forwards SIGPWR. The launcher passes it the output of "picket sensor-plan".
+# ShellCheck does not see that the plan is read into variables by name.
+# shellcheck disable=SC2154,SC2229
 set -u
 # Loading a locale adds to what sleep and timeout cost.
 export LC_ALL=C
@@ -14,6 +16,7 @@ for name in readings hardware lock node describer queries; do IFS= read -r "$nam
 $PICKET_SENSOR_PLAN
 END
 
+# shellcheck disable=SC2261 # The word after >& is a descriptor, not a file.
 notify() {
   case ${PICKET_NOTIFY_FD-} in $$:*)
     printf %s "$1" 2>/dev/null >&"${PICKET_NOTIFY_FD#*:}" && return
@@ -27,6 +30,7 @@ log_error() {
 }
 
 # The first line is the uptime. Each of the others has a query, its exit code and its output.
+# shellcheck disable=SC2086 # Splits words on purpose.
 poll() {
   set -f
   read -r record _ </proc/uptime
@@ -51,6 +55,7 @@ describe() {
 forward_power_failure() {
   read -r pid _ 2>/dev/null <"$lock" && grep -qszx server "/proc/$pid/cmdline" || return
   for descriptor in "/proc/$pid/fd"/*; do
+    # shellcheck disable=SC3013 # dash and bash have -ef.
     [ "$descriptor" -ef "$lock" ] || continue
     kill -s PWR "$pid" && log_error 'notified the server of a power failure: SIGPWR'
     return

@@ -1,6 +1,8 @@
 #!/bin/sh
 # Starts Picket. Paths are relative to this file, so that it also works in a package that is only
 # unpacked (dpkg-deb -x).
+# "A && B || exec" is intended, and the single quotes enclose Perl.
+# shellcheck disable=SC2015,SC2016
 self=$(readlink -f "$0")
 home=${self%/bin/*}
 node=$home/bin/node
