@@ -36,6 +36,8 @@ import { ClientId } from './client-id.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
 import { DeletedPaths } from './deleted-paths.ts';
 import {
+  type Cursor,
+  encodeCursor,
   encodePeerState,
   type FindingSummary,
   isTakeOver,
@@ -150,6 +152,9 @@ export class MqttBridge {
    * late packets may overwrite the new leader's: see `Publisher.notifySuccessor`.
    */
   private previousPublisher: Publisher | undefined;
+  /** For the same purpose, from a connection that ended with packets in flight. */
+  private finalCursor: Cursor | undefined;
+  private hasSentFinalCursor = false;
   private publishedTo: Zxid = 0;
   private resyncs = 0;
   /** The base topic's ownership at the time when the client id and last will were chosen. */
@@ -419,6 +424,11 @@ export class MqttBridge {
   private stopPublishing(): void {
     this.statusRetry.cancel();
     void this.stopListening();
+    this.finalCursor =
+      this.publisher?.unconfirmedCursor ??
+      this.previousPublisher?.unconfirmedCursor ??
+      this.finalCursor;
+    this.hasSentFinalCursor = false;
     this.publisher?.end();
     this.publisher = undefined;
     this.previousPublisher = undefined;
@@ -442,7 +452,21 @@ export class MqttBridge {
     }
     // `picket mqtt resync`. The server that publishes Home Assistant's devices may be a follower.
     if (cursor !== undefined && isTakeOver(cursor)) this.statusTopics.republish();
-    if (this.canPublish) this.health.onCursor(this.owner.cursor);
+    if (!this.canPublish) return;
+    this.health.onCursor(cursor);
+    if (cursor !== undefined) this.sendFinalCursor(cursor.epoch);
+  }
+
+  /** Sends it once per connection, for as long as the broker's cursor is that of a later leader. */
+  private sendFinalCursor(brokerEpoch: number): void {
+    const { finalCursor, leadership } = this;
+    if (finalCursor === undefined) return;
+    if (brokerEpoch <= finalCursor.epoch) this.finalCursor = undefined;
+    // While that leadership lasts, its new publisher sends one.
+    else if (!this.hasSentFinalCursor && leadership?.epoch !== finalCursor.epoch) {
+      this.hasSentFinalCursor = true;
+      this.outbox.publish(cursorTopic(this.base), encodeCursor(finalCursor), true);
+    }
   }
 
   private startPublishing(): void {

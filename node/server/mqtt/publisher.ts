@@ -138,6 +138,11 @@ export class Publisher {
     return this.awaitedMarker !== undefined || this.sweep.isSweepingZnodes;
   }
 
+  /** The cursor of `notifySuccessor`, for the next connection if this one ends now. */
+  get unconfirmedCursor(): Cursor | undefined {
+    return this.unackedCount > 0 ? this.currentCursor(true) : undefined;
+  }
+
   /** Why changes may not reach subscribers although the link is up; empty if they do. */
   get problem(): string {
     if (this.displacement === undefined) return this.isEchoMissing ? this.echoProblem : '';
@@ -339,7 +344,10 @@ export class Publisher {
     this.hasNotifiedSuccessor = true;
     // It asks for a resync itself, because a disconnected successor sees only the retained copy.
     const { topic, payload } = this.items.cursor(this.currentCursor(true));
-    this.options.outbox.publish(topic, payload, true);
+    this.unackedCount += 1;
+    this.options.outbox.publish(topic, payload, true, () => {
+      this.unackedCount -= 1;
+    });
   }
 
   private startFrom(cursor: Cursor | undefined): void {

@@ -16,6 +16,8 @@ class Fixture {
   readonly clock = new VirtualClock();
   readonly bridge: MqttBridge;
   private events: LinkEvents | null = null;
+  /** The index of the next packet to acknowledge. The first connection acknowledges none. */
+  private nextAck = Number.POSITIVE_INFINITY;
 
   constructor() {
     const tree = new FakeTree();
@@ -57,9 +59,11 @@ class Fixture {
   receiveCursor(epoch: number, sid: number, isRetained = false): void {
     const cursor = { zxid: makeZxid(epoch, 0), epoch, sid, isResyncing: false, appliesAcls: true };
     this.events?.onMessage(CURSOR, Buffer.from(encodeCursor(cursor)), isRetained);
+    while (this.nextAck < this.sent.length) this.sent[this.nextAck++]?.onAck();
   }
 
   reconnect(): void {
+    this.nextAck = this.sent.length;
     this.events?.onDown(undefined);
     this.events?.onUp();
   }
@@ -99,7 +103,55 @@ test('a deposed leader sends no cursor if the broker has acknowledged everything
   fixture.bridge.stopLeading();
   for (const { onAck } of fixture.sent) onAck();
   fixture.receiveCursor(2, 2);
+  fixture.reconnect();
+  fixture.receiveCursor(2, 2, true);
   assert.equal(fixture.finalCursors, 0);
+});
+
+for (const [when, prepare] of Object.entries({
+  'before it has seen the new leader': () => {},
+  'after it has stepped down': (fixture: Fixture) => fixture.bridge.stopLeading(),
+  'with the final cursor in flight': (fixture: Fixture) => {
+    const late = [...fixture.sent];
+    fixture.receiveCursor(2, 2);
+    for (const { onAck } of late) onAck();
+  },
+})) {
+  test(`a deposed leader repeats the final cursor if it is disconnected ${when}`, () => {
+    const fixture = new Fixture();
+    prepare(fixture);
+    const before = fixture.finalCursors;
+    for (const attempt of [1, 2]) {
+      fixture.reconnect();
+      fixture.bridge.stopLeading();
+      fixture.receiveCursor(2, 2, true);
+      fixture.receiveCursor(2, 2);
+      assert.equal(fixture.finalCursors, before + attempt);
+    }
+    const final = fixture.sent.findLast(({ topic }) => topic === CURSOR);
+    const { epoch, resync } = JSON.parse(final?.payload ?? '{}');
+    assert.deepEqual([epoch, resync], [1, true]);
+    fixture.receiveCursor(1, 1);
+    fixture.reconnect();
+    fixture.receiveCursor(2, 2, true);
+    assert.equal(fixture.finalCursors, before + 2);
+  });
+}
+
+test('a deposed leader sends no cursor if it reconnects before the new leader publishes', () => {
+  const fixture = new Fixture();
+  fixture.reconnect();
+  fixture.bridge.stopLeading();
+  fixture.receiveCursor(1, 1, true);
+  fixture.receiveCursor(2, 2);
+  assert.equal(fixture.finalCursors, 0);
+});
+
+test('a deposed leader that reconnects while it still leads sends only one cursor', () => {
+  const fixture = new Fixture();
+  fixture.reconnect();
+  fixture.receiveCursor(2, 2, true);
+  assert.equal(fixture.finalCursors, 1);
 });
 
 test("a leader resumes its resync although a deposed leader's cursor asks for none", () => {
