@@ -11,7 +11,8 @@ export type BugCase = readonly [
 ];
 
 export const BUG_CASES: readonly BugCase[] = [
-  ['applied-when-proposed', 'split-brain', Guarantee.minority, 2],
+  // The leader acknowledges writes for only a moment after the cut, and in some runs none.
+  ['applied-when-proposed', 'split-brain', Guarantee.minority, 8],
   ['quorum-minus-one', 'split-brain', Guarantee.minority, 3],
   ['silent-leader-followed-for-ever', 'frozen-leader', Guarantee.newLeader, 2],
   ['leader-without-touch-goes-on', 'one-way-cut', Guarantee.recovery, 2],
