@@ -44,6 +44,8 @@ export class ClientLink extends TcpProxy {
   onProbe: (client: net.Socket) => unknown = () => undefined;
   /** Decides the fate of each request. */
   interfere: (request: Request) => Mishap | undefined = () => undefined;
+  /** The request that 'lose-reply' was applied to has failed on the server. */
+  onLostError: (request: Request) => unknown = () => undefined;
   private readonly serverPorts: readonly number[];
   private reachablePorts: readonly number[];
   private isSilent = false;
@@ -130,7 +132,7 @@ export class ClientLink extends TcpProxy {
     if (!this.reachablePorts.includes(port)) return void client.destroy();
     const link = this.connect(client, port);
     const { server } = link;
-    const mishaps = new Map<number, Mishap | undefined>();
+    const mishaps = new Map<number, { mishap: Mishap; request: Request }>();
     const onClientData = onFrames(link, (frame, isHandshake) => {
       if (isHandshake && this.hidesReplay) {
         const request = { ...decodeConnectRequest(frame), wantsReplay: false };
@@ -144,7 +146,7 @@ export class ClientLink extends TcpProxy {
       if (isMemberWatch) return void server.write(framed(frame));
       if (xid !== Xid.ping) this.requests.push(request);
       const mishap = this.interfere(request);
-      if (mishap !== undefined) mishaps.set(xid, mishap);
+      if (mishap !== undefined) mishaps.set(xid, { mishap, request });
       if (mishap === 'lose-request') return link.destroy();
       if (typeof mishap !== 'number') return void server.write(framed(frame));
       // A harmless request keeps the place among the replies.
@@ -160,10 +162,12 @@ export class ClientLink extends TcpProxy {
       }
       const xid = frame.readInt32BE(0);
       if (xid === Xid.ping && frame.length > HEADER_BYTES) this.canReplay = frame.at(-1) === 1;
-      const mishap = mishaps.get(xid);
+      const { mishap, request } = mishaps.get(xid) ?? {};
       // All renewals have the same xid.
       mishaps.delete(xid);
       if (xid === Xid.notification) this.eventCount += 1;
+      if (request && mishap === 'lose-reply' && frame.readInt32BE(HEADER_BYTES - 4) !== 0)
+        this.onLostError(request);
       if (mishap === undefined) client.write(framed(frame));
       else if (typeof mishap !== 'number') link.destroy();
       else client.write(encode((writer) => writeHeaderReply(writer, xid, 0, mishap)));

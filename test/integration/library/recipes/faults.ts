@@ -1,6 +1,7 @@
 /** The faults under which the recipes must keep their guarantees. */
 import assert from 'node:assert/strict';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
+import type { Request } from '../../../../node/core/request/requests.ts';
 import { type Mishap, pathOf } from '../../../helpers/clients/client-link.ts';
 import { awaitLeader } from '../../../helpers/servers/ensemble.ts';
 import { until } from '../../../helpers/system/processes.ts';
@@ -42,10 +43,9 @@ export const FAULTS = {
   },
 
   async 'lost replies'(trial: Trial): Promise<void> {
-    // A create that fails for want of its parent leaves nothing behind.
-    await trial.awaitTurns(trial.workers);
     const due = new Map<string, Mishap[]>(WRITES.map((it) => [it, ['lose-request', 'lose-reply']]));
     const pending = () => [...due.values()].flat().length;
+    const takenFrom = new Map<Request, Mishap[] | undefined>();
     for (const { link } of trial.workers) {
       // The recipes must find out by themselves, as on ZooKeeper. The simulator covers replays.
       link.hidesReplay = true;
@@ -57,9 +57,13 @@ export const FAULTS = {
         // An impatient contender gives up before it looks for its znode, so it does not count.
         const isImpatient = 'data' in request && `${Buffer.from(request.data ?? [])}` === IMPATIENT;
         const mishap = isImpatient ? mishaps?.at(-1) : mishaps?.pop();
-        if (mishap !== undefined) calmUntilMs = performance.now() + SESSION_TIMEOUT_MS / 10;
+        if (mishap === undefined) return undefined;
+        if (!isImpatient) takenFrom.set(request, mishaps);
+        calmUntilMs = performance.now() + SESSION_TIMEOUT_MS / 10;
         return mishap;
       };
+      // A write that failed leaves nothing behind, such as a create whose container was deleted.
+      link.onLostError = (request) => takenFrom.get(request)?.push('lose-reply');
     }
     for (let count = pending(); count > 0; count = pending()) {
       await trial.wait('another write to lose', () => pending() < count);
