@@ -1,8 +1,8 @@
 /** Complete servers whose fault policies come from the kernel files of different boards. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { BoardSensors } from '../../firmware-host/signals/board.ts';
-import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
+import { BoardSensors } from '../../node/common/signals/board.ts';
+import { DEFAULT_FAULT_RULES } from '../../node/common/signals/fault-rules.ts';
 import { type BoardKind, BoardTree, zone } from '../helpers/boards/board-tree.ts';
 import { ManualTimers } from '../helpers/sim/manual-clock.ts';
 import { Boards } from './boards.ts';

@@ -1,10 +1,10 @@
 /** Checks the manual's fault policy and table of supported boards against the product. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { KNOWN_MODELS, parseBoardModel } from '../../firmware-host/signals/board-model.ts';
-import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
-import { buildFaultTable } from '../../firmware-host/signals/fault-table.ts';
-import { formatPolicyRow } from '../../firmware-host/signals/signal-format.ts';
+import { KNOWN_MODELS, parseBoardModel } from '../../node/common/signals/board-model.ts';
+import { DEFAULT_FAULT_RULES } from '../../node/common/signals/fault-rules.ts';
+import { buildFaultTable } from '../../node/common/signals/fault-table.ts';
+import { formatPolicyRow } from '../../node/common/signals/signal-format.ts';
 import { codesIn, rowsOf } from '../helpers/repository/pages.ts';
 import { readFile } from '../helpers/repository/source-files.ts';
 

@@ -102,9 +102,12 @@ test('imports between the parts point only downward', () => {
     storage: ['core', 'common'],
     client: ['core', 'common'],
     server: ['core', 'common', 'storage', 'client'],
-    tools: ['core', 'common', 'storage', 'client', 'server'],
+    'firmware-host': ['core', 'common', 'storage', 'client', 'server'],
+    tools: ['core', 'common', 'storage', 'client', 'server', 'firmware-host'],
   };
-  const modulesIn = (part: string) => MODULES.filter((it) => it.folder.startsWith(`node/${part}`));
+  const partOf = ({ folder }: Row) => folder.replace(/^node\//, '').split('/')[0];
+  assert.deepEqual(new Set(MODULES.map(partOf)), new Set(Object.keys(below)));
+  const modulesIn = (part: string) => MODULES.filter((it) => partOf(it) === part);
   for (const [part, expected] of Object.entries(below)) {
     const reached = Object.keys(below).filter((other) =>
       modulesIn(part).some((from) => modulesIn(other).some((to) => mayImport(from, to))),

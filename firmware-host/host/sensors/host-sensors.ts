@@ -4,12 +4,15 @@
  * acts by itself only on an imminent power failure, when seconds matter.
  */
 
+import { readBoardModel } from '../../../node/common/signals/board-model.ts';
+import { mayHalt } from '../../../node/common/signals/fault-rules.ts';
+import { readFirmware } from '../../../node/common/signals/sources/firmware.ts';
+import {
+  type RunProgram,
+  VCGENCMD_INTERVAL_MS,
+} from '../../../node/common/signals/sources/vcgencmd.ts';
 import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
-import { readBoardModel } from '../../signals/board-model.ts';
-import { mayHalt } from '../../signals/fault-rules.ts';
-import { readFirmware } from '../../signals/sources/firmware.ts';
-import { type RunProgram, VCGENCMD_INTERVAL_MS } from '../../signals/sources/vcgencmd.ts';
 import type { HostComponent, HostContext } from '../component.ts';
 import { runProgram } from './run-program.ts';
 import { SupplySensor } from './supply-sensor.ts';

@@ -5,13 +5,13 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { GpioLineConfig } from '../../../node/common/config/peer-config.ts';
+import type { Reading } from '../../../node/common/signals/signal.ts';
+import { known, unknown } from '../../../node/common/signals/sources/source.ts';
+import type { RunProgram } from '../../../node/common/signals/sources/vcgencmd.ts';
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';
 import { errorCode, errorMessage } from '../../../node/core/system-error.ts';
-import type { Reading } from '../../signals/signal.ts';
-import { known, unknown } from '../../signals/sources/source.ts';
-import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 
 /** Each attempt starts up to four programs, so the delay doubles while they keep failing. */
 const RETRY_MS_MIN = 10_000;

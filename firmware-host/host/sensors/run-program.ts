@@ -1,7 +1,7 @@
 /** Runs a program and captures its output. The host agent and CLI use it; the server does not. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
+import type { RunProgram } from '../../../node/common/signals/sources/vcgencmd.ts';
 
 /** Just below the timeout for reading a sensor. */
 const TIMEOUT_MS = 900;

@@ -4,17 +4,17 @@
  */
 
 import type { SupplyConfig } from '../../../node/common/config/peer-config.ts';
-import type { Timers } from '../../../node/core/clock.ts';
-import type { Log } from '../../../node/core/log-sink.ts';
-import { printable } from '../../../node/core/printable.ts';
-import { limitRepeats } from '../../../node/core/repeat-limit.ts';
-import { ALARM_CONFIRM_COUNT } from '../../signals/signal.ts';
+import { ALARM_CONFIRM_COUNT } from '../../../node/common/signals/signal.ts';
 import {
   type AgentReading,
   alarmToAgentReading,
   toAgentReading,
-} from '../../signals/sources/host-readings.ts';
-import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
+} from '../../../node/common/signals/sources/host-readings.ts';
+import type { RunProgram } from '../../../node/common/signals/sources/vcgencmd.ts';
+import type { Timers } from '../../../node/core/clock.ts';
+import type { Log } from '../../../node/core/log-sink.ts';
+import { printable } from '../../../node/core/printable.ts';
+import { limitRepeats } from '../../../node/core/repeat-limit.ts';
 import { MainsLine } from './mains-line.ts';
 import { readUps, type UpsReadings } from './ups-readings.ts';
 import { UpsService } from './ups-service.ts';

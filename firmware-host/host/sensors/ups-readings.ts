@@ -1,6 +1,6 @@
 /** Interprets the mains and battery state that Network UPS Tools reports for a UPS. */
-import type { Reading } from '../../signals/signal.ts';
-import { known, unknown, unsupported } from '../../signals/sources/source.ts';
+import type { Reading } from '../../../node/common/signals/signal.ts';
+import { known, unknown, unsupported } from '../../../node/common/signals/sources/source.ts';
 import type { UpsResponse, UpsService } from './ups-service.ts';
 
 export interface UpsReadings {

@@ -4,12 +4,12 @@
  * secret files. It does reveal the hash in `superDigest`, which must not be logged.
  */
 
-import type { FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
-import type { FlashConfig } from '../../../firmware-host/signals/flash-wear.ts';
 import type { ClusterTlsStage } from '../../core/boards/cluster-tls.ts';
 import type { Domains } from '../../core/boards/domains.ts';
 import type { Membership } from '../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import type { FaultRules } from '../signals/fault-rules.ts';
+import type { FlashConfig } from '../signals/flash-wear.ts';
 import type { HttpConfig } from './keys/http-keys.ts';
 import type { HttpsPort } from './keys/https-keys.ts';
 import type { GpioLineConfig, UpsConfig } from './keys/key-formats.ts';

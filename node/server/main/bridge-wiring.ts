@@ -1,9 +1,9 @@
 /** Connects the MQTT bridge to the runtime. Loaded only if a broker is configured. */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import type { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import type { MqttConfig, PeerConfig } from '../../common/config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../../common/config/secret-file.ts';
+import type { FlashMonitor } from '../../common/signals/flash-monitor.ts';
 import { systemClock } from '../../common/system/system-clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { MqttBridge } from '../mqtt/bridge.ts';

@@ -6,9 +6,9 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { listOrEmpty, statOf } from '../../common/formats/optional-files.ts';
+import { formatBytes } from '../../common/signals/flash-wear.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { accessErrorCode } from '../../storage/log/denied-access.ts';
 import { StorageError } from '../../storage/log/errors.ts';

@@ -1,8 +1,8 @@
 /** Ties the fault history to the server's lifetime, and decides when it may be written. */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { SignalName } from '../../../firmware-host/signals/signal.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
+import type { SignalName } from '../../common/signals/signal.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { OsDisk } from '../../storage/log/os-disk.ts';

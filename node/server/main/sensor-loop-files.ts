@@ -4,15 +4,12 @@
  */
 import fs from 'node:fs';
 import os from 'node:os';
-import type { BoardModel } from '../../../firmware-host/signals/board-model.ts';
-import { readFirmware } from '../../../firmware-host/signals/sources/firmware.ts';
-import type { AgentReading } from '../../../firmware-host/signals/sources/host-readings.ts';
-import {
-  type RunProgram,
-  VCGENCMD_INTERVAL_MS,
-} from '../../../firmware-host/signals/sources/vcgencmd.ts';
 import { parseFields } from '../../common/formats/json.ts';
 import { readOrEmpty } from '../../common/formats/optional-files.ts';
+import type { BoardModel } from '../../common/signals/board-model.ts';
+import { readFirmware } from '../../common/signals/sources/firmware.ts';
+import type { AgentReading } from '../../common/signals/sources/host-readings.ts';
+import { type RunProgram, VCGENCMD_INTERVAL_MS } from '../../common/signals/sources/vcgencmd.ts';
 import { RamFile } from '../runtime/board/fault-store.ts';
 
 export interface SensorLoopListener {

@@ -2,15 +2,16 @@
  * Creates the parts of one server and connects them; `serve.ts` starts and stops them. The runtime
  * and the parts that it calls refer to each other, so no constructor may invoke their callbacks.
  */
-import { BoardSensors } from '../../../firmware-host/signals/board.ts';
-import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
-import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
+
 import { readClusterKey } from '../../common/config/cluster-key.ts';
 import { JAAS_FILE_KEY } from '../../common/config/keys/sasl-keys.ts';
 import { offersClientTls } from '../../common/config/keys/secure-port-keys.ts';
 import { linePrints } from '../../common/config/line-prints.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { privateSettings } from '../../common/config/private-settings.ts';
+import { BoardSensors } from '../../common/signals/board.ts';
+import { FlashMonitor } from '../../common/signals/flash-monitor.ts';
+import { HostReadings } from '../../common/signals/sources/host-readings.ts';
 import { systemClock } from '../../common/system/system-clock.ts';
 import { loadedExpiries } from '../../common/tls/expiry.ts';
 import { type BoardFacts, parseBoardFacts } from '../../core/boards/board-facts.ts';

@@ -4,9 +4,9 @@
  */
 
 import path from 'node:path';
-import { describePowerSupply } from '../../../firmware-host/signals/signal-format.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
+import { describePowerSupply } from '../../common/signals/signal-format.ts';
 import type { DataStatus } from '../../core/boards/self-care.ts';
 import type { TransferCause } from '../../core/zab/inputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';

@@ -4,7 +4,7 @@ import type {
   Finding,
   Reading,
   SignalName,
-} from '../../../firmware-host/signals/signal.ts';
+} from '../../../node/common/signals/signal.ts';
 import type { BoardSource } from '../../../node/server/runtime/board/board-monitor.ts';
 import type { Fault, FaultStore } from '../../../node/server/runtime/board/fault-store.ts';
 

@@ -5,8 +5,8 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { loadConfig } from '../../../node/common/config/load-config.ts';
+import { FlashMonitor } from '../../../node/common/signals/flash-monitor.ts';
 import { systemClock } from '../../../node/common/system/system-clock.ts';
 import { PeerControl } from '../../../node/server/admin/view/peer-control.ts';
 import { createServerView } from '../../../node/server/admin/view/server-view.ts';

@@ -8,10 +8,10 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { BoardSensors } from '../../../firmware-host/signals/board.ts';
-import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
-import { findBlockDevice } from '../../../firmware-host/signals/flash-device.ts';
-import type { BoardState } from '../../../firmware-host/signals/signal.ts';
+import { BoardSensors } from '../../../node/common/signals/board.ts';
+import { DEFAULT_FAULT_RULES } from '../../../node/common/signals/fault-rules.ts';
+import { findBlockDevice } from '../../../node/common/signals/flash-device.ts';
+import type { BoardState } from '../../../node/common/signals/signal.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupplySensor } from '../../../firmware-host/host/sensors/supply-sensor.ts';
-import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
+import { HostReadings } from '../../../node/common/signals/sources/host-readings.ts';
 import type { HostReading } from '../../../node/server/net/local/host-messages.ts';
 import { UpsServer } from '../../helpers/boards/ups-server.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';

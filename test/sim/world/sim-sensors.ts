@@ -1,11 +1,11 @@
 /** The sensors of a simulated board, evaluated by the real fault policy. */
 import { parseUpsStatus } from '../../../firmware-host/host/sensors/ups-readings.ts';
-import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
-import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
-import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
-import type { PolicyOptions } from '../../../firmware-host/signals/fault-table.ts';
-import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
-import { unknown } from '../../../firmware-host/signals/sources/source.ts';
+import { parseBoardModel } from '../../../node/common/signals/board-model.ts';
+import { FaultPolicy } from '../../../node/common/signals/fault-policy.ts';
+import { DEFAULT_FAULT_RULES } from '../../../node/common/signals/fault-rules.ts';
+import type { PolicyOptions } from '../../../node/common/signals/fault-table.ts';
+import type { BoardState, SignalName } from '../../../node/common/signals/signal.ts';
+import { unknown } from '../../../node/common/signals/sources/source.ts';
 import { FakeBoardSource } from '../../helpers/boards/fake-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 

@@ -1,10 +1,6 @@
 /** Collects the `picket.fault.*` keys that override the fault policy. */
-import type { FaultRules } from '../../../../firmware-host/signals/fault-rules.ts';
-import {
-  type FaultAction,
-  SIGNALS,
-  type SignalName,
-} from '../../../../firmware-host/signals/signal.ts';
+import type { FaultRules } from '../../signals/fault-rules.ts';
+import { type FaultAction, SIGNALS, type SignalName } from '../../signals/signal.ts';
 import type { Settings } from '../settings.ts';
 import type { PicketValues } from './picket-keys.ts';
 

@@ -3,20 +3,14 @@
  * zoo.cfg is loaded, and puts that value into `PeerConfig.keys`. Rules that involve several keys
  * are in the other files of this folder, and in the judge of `picket check`.
  */
-import { ACTIONS, POLICY_MODES } from '../../../../firmware-host/signals/fault-rules.ts';
-import {
-  maxActionOf,
-  LIMITS as SIGNAL_LIMITS,
-} from '../../../../firmware-host/signals/fault-table.ts';
-import {
-  type FaultAction,
-  SIGNALS,
-  type SignalName,
-} from '../../../../firmware-host/signals/signal.ts';
+
 import { CLUSTER_TLS_STAGES } from '../../../core/boards/cluster-tls.ts';
 import { LIMITS } from '../../../core/limits.ts';
 import { bufferBytes, defaultTreeBytes } from '../../../core/memory-budget.ts';
 import { MISSED_HEARTBEATS_MAX } from '../../../core/zab/heartbeats.ts';
+import { ACTIONS, POLICY_MODES } from '../../signals/fault-rules.ts';
+import { maxActionOf, LIMITS as SIGNAL_LIMITS } from '../../signals/fault-table.ts';
+import { type FaultAction, SIGNALS, type SignalName } from '../../signals/signal.ts';
 import * as format from './key-formats.ts';
 import type { KeyRow, Trait } from './key-types.ts';
 import {

@@ -7,12 +7,12 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import type { FlashMonitor } from '../../../../firmware-host/signals/flash-monitor.ts';
 import {
   configText,
   type SharedSettings,
   sharedSettings,
 } from '../../../common/config/config-text.ts';
+import type { FlashMonitor } from '../../../common/signals/flash-monitor.ts';
 import { renderRemedy } from '../../../core/boards/remedy.ts';
 import type { BridgeReport } from '../../../core/bridge-report.ts';
 import { defaultTreeBytes } from '../../../core/memory-budget.ts';

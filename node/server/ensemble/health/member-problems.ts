@@ -1,6 +1,5 @@
 /** Problems with who belongs to the ensemble, and whether enough of them serve. */
 
-import { remedyForReason } from '../../../../firmware-host/signals/fault-remedies.ts';
 import { findSimilarDomains } from '../../../common/config/keys/domain-keys.ts';
 import {
   offlineRemedy,
@@ -11,6 +10,7 @@ import {
   setAsideRemedy,
 } from '../../../common/config/remedies.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
+import { remedyForReason } from '../../../common/signals/fault-remedies.ts';
 import {
   formatCriticalDomain,
   formatServers,

@@ -1,7 +1,8 @@
 /** The problems that one server can find without asking another. */
-import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
+
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
+import { formatBytes } from '../../../common/signals/flash-wear.ts';
 import { formatAge } from '../../../core/boards/board-format.ts';
 import { type Finding, type Findings, finding } from '../../../core/boards/finding.ts';
 import type { BrdsResponse } from '../../admin/words/boards.ts';

@@ -1,8 +1,9 @@
 /** Problems of single servers: their boards, data, certificates, memory and MQTT bridges. */
-import { remedyForReason } from '../../../../firmware-host/signals/fault-remedies.ts';
-import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
+
 import { boardCommand, run, settingRemedy } from '../../../common/config/remedies.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
+import { remedyForReason } from '../../../common/signals/fault-remedies.ts';
+import { formatBytes } from '../../../common/signals/flash-wear.ts';
 import { explainVolatileStorage } from '../../../core/boards/board-format.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../../core/boards/failover-risks.ts';

@@ -4,16 +4,17 @@
  * unless the fault is urgent, it first waits until the others can tolerate another failure. After
  * such a halt, the next start waits for the board to recover.
  */
-import { SENSOR_POLL_MS } from '../../../../firmware-host/signals/board.ts';
+
+import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { SENSOR_POLL_MS } from '../../../common/signals/board.ts';
 import type {
   BoardState,
   FaultAction,
   Finding,
   LostSignal,
   SignalName,
-} from '../../../../firmware-host/signals/signal.ts';
-import { formatAction } from '../../../../firmware-host/signals/signal-format.ts';
-import type { PeerConfig } from '../../../common/config/peer-config.ts';
+} from '../../../common/signals/signal.ts';
+import { formatAction } from '../../../common/signals/signal-format.ts';
 import type { DataStatus } from '../../../core/boards/self-care.ts';
 import { toleratedFailures } from '../../../core/boards/spare.ts';
 import type { Cancel, Clock } from '../../../core/clock.ts';

@@ -9,9 +9,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { SIGNALS, type SignalName } from '../../../../firmware-host/signals/signal.ts';
 import { parseFields } from '../../../common/formats/json.ts';
 import { attempt, readOrEmpty } from '../../../common/formats/optional-files.ts';
+import { SIGNALS, type SignalName } from '../../../common/signals/signal.ts';
 
 /** `power` is a SIGPWR, and `card` is a failed write or flush. */
 export type FaultCause = SignalName | 'power' | 'card';

@@ -8,14 +8,15 @@
  * A current critical reading (`BoardState.critical`) overrides these rules. The server then waits
  * even if no fault is recorded, for example after a reboot.
  */
-import { type FaultRules, mayHalt } from '../../../../firmware-host/signals/fault-rules.ts';
+
+import { type Site, settingRemedy } from '../../../common/config/remedies.ts';
+import { type FaultRules, mayHalt } from '../../../common/signals/fault-rules.ts';
 import {
   type BoardState,
   type Finding,
   READING_EXPIRES_MS,
   type SignalName,
-} from '../../../../firmware-host/signals/signal.ts';
-import { type Site, settingRemedy } from '../../../common/config/remedies.ts';
+} from '../../../common/signals/signal.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
 import type { Fault, FaultCause, FaultStore } from './fault-store.ts';

@@ -1,23 +1,19 @@
 /** Polls the board once and builds the report of `picket board`. */
 import { readUps } from '../../../../firmware-host/host/sensors/ups-readings.ts';
 import { UpsService } from '../../../../firmware-host/host/sensors/ups-service.ts';
-import { BoardSensors } from '../../../../firmware-host/signals/board.ts';
-import type { FaultRules } from '../../../../firmware-host/signals/fault-rules.ts';
-import {
-  type FaultRow,
-  whyNotBoard,
-  whyOnlyLogged,
-} from '../../../../firmware-host/signals/fault-table.ts';
-import { findBlockDevice } from '../../../../firmware-host/signals/flash-device.ts';
-import type { Finding, Reading, SignalName } from '../../../../firmware-host/signals/signal.ts';
-import { isReadOnly } from '../../../../firmware-host/signals/sources/file-system.ts';
+import type { SupplyConfig } from '../../../common/config/peer-config.ts';
+import { BoardSensors } from '../../../common/signals/board.ts';
+import type { FaultRules } from '../../../common/signals/fault-rules.ts';
+import { type FaultRow, whyNotBoard, whyOnlyLogged } from '../../../common/signals/fault-table.ts';
+import { findBlockDevice } from '../../../common/signals/flash-device.ts';
+import type { Finding, Reading, SignalName } from '../../../common/signals/signal.ts';
+import { isReadOnly } from '../../../common/signals/sources/file-system.ts';
 import {
   alarmToAgentReading,
   HostReadings,
   toAgentReading,
-} from '../../../../firmware-host/signals/sources/host-readings.ts';
-import type { RunProgram } from '../../../../firmware-host/signals/sources/vcgencmd.ts';
-import type { SupplyConfig } from '../../../common/config/peer-config.ts';
+} from '../../../common/signals/sources/host-readings.ts';
+import type { RunProgram } from '../../../common/signals/sources/vcgencmd.ts';
 import { systemClock } from '../../../common/system/system-clock.ts';
 import type { BoardFacts } from '../../../core/boards/board-facts.ts';
 import type { Health } from '../../../core/boards/board-report.ts';

@@ -1,8 +1,8 @@
 /** The text output of `picket board`: the health, each signal, and the fault policy. */
 
 import os from 'node:os';
-import type { Reading } from '../../../../firmware-host/signals/signal.ts';
-import { formatAction } from '../../../../firmware-host/signals/signal-format.ts';
+import type { Reading } from '../../../common/signals/signal.ts';
+import { formatAction } from '../../../common/signals/signal-format.ts';
 import { formatAge } from '../../../core/boards/board-format.ts';
 import { printable } from '../../../core/printable.ts';
 import { formatTable } from '../common/table-lines.ts';

@@ -1,20 +1,21 @@
 /** Formats the fault policy for the local board as a table. */
-import { BoardSensors, type BoardSensorsOptions } from '../../../../firmware-host/signals/board.ts';
+
+import type { SupplyConfig } from '../../../common/config/peer-config.ts';
+import { BoardSensors, type BoardSensorsOptions } from '../../../common/signals/board.ts';
 import {
   DEFAULT_ORIGIN,
   type FaultRow,
   isUnconfirmedSupply,
   lacksHeatLimits,
   whyOnlyLogged,
-} from '../../../../firmware-host/signals/fault-table.ts';
-import type { Reading } from '../../../../firmware-host/signals/signal.ts';
-import { formatPolicyRow } from '../../../../firmware-host/signals/signal-format.ts';
+} from '../../../common/signals/fault-table.ts';
+import type { Reading } from '../../../common/signals/signal.ts';
+import { formatPolicyRow } from '../../../common/signals/signal-format.ts';
 import {
   HOST_SIGNALS,
   HostReadings,
   type HostSignal,
-} from '../../../../firmware-host/signals/sources/host-readings.ts';
-import type { SupplyConfig } from '../../../common/config/peer-config.ts';
+} from '../../../common/signals/sources/host-readings.ts';
 import { systemClock } from '../../../common/system/system-clock.ts';
 import { formatTable } from '../common/table-lines.ts';
 

@@ -4,10 +4,10 @@
  */
 import path from 'node:path';
 import process from 'node:process';
-import { readBoardModel } from '../../../../firmware-host/signals/board-model.ts';
-import { readFirmware } from '../../../../firmware-host/signals/sources/firmware.ts';
 import { needsFullAgent } from '../../../common/config/keys/host-keys.ts';
 import { loadConfigFile } from '../../../common/config/load-config.ts';
+import { readBoardModel } from '../../../common/signals/board-model.ts';
+import { readFirmware } from '../../../common/signals/sources/firmware.ts';
 import { sensorLoopFiles } from '../../../server/main/sensor-loop-files.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { KERNEL_LOCK_NAME } from '../../../storage/log/layout.ts';

@@ -4,18 +4,14 @@
  * hardware.
  */
 import { runProgram } from '../../../../firmware-host/host/sensors/run-program.ts';
-import {
-  DISK_REMEDY,
-  FAULT_REMEDIES,
-  UPS_REMEDY,
-} from '../../../../firmware-host/signals/fault-remedies.ts';
-import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
-import { traceReads } from '../../../../firmware-host/signals/kernel-files.ts';
-import { formatAction } from '../../../../firmware-host/signals/signal-format.ts';
-import type { RunProgram } from '../../../../firmware-host/signals/sources/vcgencmd.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { fieldOf } from '../../../common/formats/json.ts';
+import { DISK_REMEDY, FAULT_REMEDIES, UPS_REMEDY } from '../../../common/signals/fault-remedies.ts';
+import { DEFAULT_FAULT_RULES } from '../../../common/signals/fault-rules.ts';
+import { traceReads } from '../../../common/signals/kernel-files.ts';
+import { formatAction } from '../../../common/signals/signal-format.ts';
+import type { RunProgram } from '../../../common/signals/sources/vcgencmd.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { RunDirectoryFaultStore } from '../../../server/runtime/board/fault-store.ts';

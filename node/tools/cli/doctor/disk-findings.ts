@@ -2,10 +2,10 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { formatBytes } from '../../../../firmware-host/signals/flash-wear.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { helpCommand } from '../../../common/formats/command-text.ts';
 import { listOrEmpty, statOf } from '../../../common/formats/optional-files.ts';
+import { formatBytes } from '../../../common/signals/flash-wear.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { formatVoters, parseVoterList } from '../../../core/zab/voter-list.ts';
 import { lowSpaceProblem } from '../../../server/ensemble/health/own-problems.ts';

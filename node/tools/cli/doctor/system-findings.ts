@@ -2,7 +2,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { LOGIND_COMMAND, lacksLogind } from '../../../../firmware-host/host/power/logind.ts';
-import { findBlockDevice } from '../../../../firmware-host/signals/flash-device.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { helpCommand } from '../../../common/formats/command-text.ts';
 import {
@@ -11,6 +10,7 @@ import {
   realPath,
   statOf,
 } from '../../../common/formats/optional-files.ts';
+import { findBlockDevice } from '../../../common/signals/flash-device.ts';
 import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { Remedy } from '../../../core/boards/remedy.ts';
 import { findDeviceNumber } from '../../../storage/log/file-system.ts';

@@ -7,12 +7,12 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { readFlashDevice } from '../../../../firmware-host/signals/flash-device.ts';
-import { estimateWear } from '../../../../firmware-host/signals/flash-wear.ts';
 import { loadConfigFile } from '../../../common/config/load-config.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import { statOf } from '../../../common/formats/optional-files.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
+import { readFlashDevice } from '../../../common/signals/flash-device.ts';
+import { estimateWear } from '../../../common/signals/flash-wear.ts';
 import { printable, printableLines } from '../../../core/printable.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import {

@@ -3,14 +3,14 @@
  * and the write cost of the transactions in the journal.
  */
 
-import type { FlashDevice } from '../../../../firmware-host/signals/flash-device.ts';
-import type { JournalTotals } from '../../../../firmware-host/signals/flash-monitor.ts';
+import type { FlashDevice } from '../../../common/signals/flash-device.ts';
+import type { JournalTotals } from '../../../common/signals/flash-monitor.ts';
 import {
   ASSUMED_REWRITES,
   formatBytes,
   formatDays,
   type WearEstimate,
-} from '../../../../firmware-host/signals/flash-wear.ts';
+} from '../../../common/signals/flash-wear.ts';
 import {
   isUnreadable,
   readLiveSegment,

@@ -1,11 +1,11 @@
 /** The `picket.fault.*` keys, which limit the actions that board signals trigger. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseBoardModel } from '../../../../firmware-host/signals/board-model.ts';
-import { FaultPolicy } from '../../../../firmware-host/signals/fault-policy.ts';
-import { DEFAULT_FAULT_RULES, mayHalt } from '../../../../firmware-host/signals/fault-rules.ts';
 import { ConfigError } from '../../../../node/common/config/config-error.ts';
 import { type LoadedConfig, loadConfig } from '../../../../node/common/config/load-config.ts';
+import { parseBoardModel } from '../../../../node/common/signals/board-model.ts';
+import { FaultPolicy } from '../../../../node/common/signals/fault-policy.ts';
+import { DEFAULT_FAULT_RULES, mayHalt } from '../../../../node/common/signals/fault-rules.ts';
 
 function load(...lines: string[]): LoadedConfig {
   const text = ['dataDir=/var/lib/picket', 'clientPort=2181', ...lines].join('\n');

@@ -7,9 +7,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
-import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
-import { FlashMonitor } from '../../../../firmware-host/signals/flash-monitor.ts';
 import { MetricsRegistry } from '../../../../node/common/metrics/metrics.ts';
+import { DEFAULT_FAULT_RULES } from '../../../../node/common/signals/fault-rules.ts';
+import { FlashMonitor } from '../../../../node/common/signals/flash-monitor.ts';
 import { parseQuota } from '../../../../node/core/tree/quota.ts';
 import { PrometheusPort } from '../../../../node/server/admin/prometheus.ts';
 import { metricsView } from '../../../../node/server/admin/view/server-metrics.ts';

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseUpsStatus } from '../../../../firmware-host/host/sensors/ups-readings.ts';
-import { parseBoardModel } from '../../../../firmware-host/signals/board-model.ts';
+import { parseBoardModel } from '../../../../node/common/signals/board-model.ts';
 import {
   FAULT_REMEDIES,
   remedyForReason,
   UPS_REMEDY,
-} from '../../../../firmware-host/signals/fault-remedies.ts';
-import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
-import { buildFaultTable } from '../../../../firmware-host/signals/fault-table.ts';
+} from '../../../../node/common/signals/fault-remedies.ts';
+import { DEFAULT_FAULT_RULES } from '../../../../node/common/signals/fault-rules.ts';
+import { buildFaultTable } from '../../../../node/common/signals/fault-table.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
 import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';

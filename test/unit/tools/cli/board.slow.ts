@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, it } from 'node:test';
-import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
+import { DEFAULT_FAULT_RULES } from '../../../../node/common/signals/fault-rules.ts';
 import {
   type BoardInspection,
   type InspectionOptions,

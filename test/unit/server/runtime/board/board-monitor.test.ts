@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { DEFAULT_FAULT_RULES } from '../../../../../firmware-host/signals/fault-rules.ts';
-import type { Finding } from '../../../../../firmware-host/signals/signal.ts';
+import { DEFAULT_FAULT_RULES } from '../../../../../node/common/signals/fault-rules.ts';
+import type { Finding } from '../../../../../node/common/signals/signal.ts';
 import { BoardMonitor } from '../../../../../node/server/runtime/board/board-monitor.ts';
 import { REJOIN_TIMEOUTS } from '../../../../../node/server/runtime/board/rejoin-backoff.ts';
 import {

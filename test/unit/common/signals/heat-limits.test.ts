@@ -1,13 +1,13 @@
 /** The limits that each kind of machine gets from its kernel files, and whether it acts on them. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
-import { BoardSensors } from '../../../../firmware-host/signals/board.ts';
+import { BoardSensors } from '../../../../node/common/signals/board.ts';
 import {
   DEFAULT_FAULT_RULES,
   type FaultRules,
-} from '../../../../firmware-host/signals/fault-rules.ts';
-import type { BoardState } from '../../../../firmware-host/signals/signal.ts';
-import { HostReadings } from '../../../../firmware-host/signals/sources/host-readings.ts';
+} from '../../../../node/common/signals/fault-rules.ts';
+import type { BoardState } from '../../../../node/common/signals/signal.ts';
+import { HostReadings } from '../../../../node/common/signals/sources/host-readings.ts';
 import { type BoardKind, BoardTree, UPS, zone } from '../../../helpers/boards/board-tree.ts';
 import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
 

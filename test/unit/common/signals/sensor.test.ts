@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { Sensor } from '../../../../firmware-host/signals/sensor.ts';
-import { READING_EXPIRES_MS, type Reading } from '../../../../firmware-host/signals/signal.ts';
+import { Sensor } from '../../../../node/common/signals/sensor.ts';
+import { READING_EXPIRES_MS, type Reading } from '../../../../node/common/signals/signal.ts';
 import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
 
 test('a rarely read sensor is retried after a timeout, before it counts as lost', async () => {

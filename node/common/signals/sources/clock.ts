@@ -2,7 +2,7 @@
  * The size of any wall-clock jump in the last minute, in milliseconds. A board without a real-time
  * clock boots with the time of its last shutdown, and its clock jumps when NTP synchronizes it.
  */
-import type { Timers } from '../../../node/core/clock.ts';
+import type { Timers } from '../../../core/clock.ts';
 import { known, type SignalSource } from './source.ts';
 
 /** The smallest jump reported. Less may just be the delay between reading the two clocks. */

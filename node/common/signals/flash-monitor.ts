@@ -4,8 +4,8 @@
  */
 
 import os from 'node:os';
-import type { Cancel, Timers } from '../../node/core/clock.ts';
-import type { Log } from '../../node/core/log-sink.ts';
+import type { Cancel, Timers } from '../../core/clock.ts';
+import type { Log } from '../../core/log-sink.ts';
 import { type FlashDevice, readFlashDevice } from './flash-device.ts';
 import {
   ASSUMED_REWRITES,

@@ -2,7 +2,7 @@
  * Queries the Raspberry Pi firmware with `vcgencmd`. A server process runs no sensor programs, so
  * it has no `RunProgram` and reports the signals that need `vcgencmd` as unsupported.
  */
-import { errorCode } from '../../../node/core/system-error.ts';
+import { errorCode } from '../../../core/system-error.ts';
 import type { Reading } from '../signal.ts';
 import { type Unsupported, unknown, unsupported } from './source.ts';
 

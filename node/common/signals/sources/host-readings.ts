@@ -2,7 +2,7 @@
  * Signals that the host agent reads for the server, because they need a subprocess or another
  * service. They are used when the kernel provides no known reading.
  */
-import type { Timers } from '../../../node/core/clock.ts';
+import type { Timers } from '../../../core/clock.ts';
 import { READING_EXPIRES_MS, type Reading, type UpsAlarm } from '../signal.ts';
 import { known, unknown, unsupported } from './source.ts';
 

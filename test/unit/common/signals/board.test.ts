@@ -7,10 +7,10 @@ import {
   BoardSensors,
   type BoardSensorsOptions,
   SENSOR_POLL_MS,
-} from '../../../../firmware-host/signals/board.ts';
-import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
-import type { BoardState, SignalName } from '../../../../firmware-host/signals/signal.ts';
-import { HostReadings } from '../../../../firmware-host/signals/sources/host-readings.ts';
+} from '../../../../node/common/signals/board.ts';
+import { DEFAULT_FAULT_RULES } from '../../../../node/common/signals/fault-rules.ts';
+import type { BoardState, SignalName } from '../../../../node/common/signals/signal.ts';
+import { HostReadings } from '../../../../node/common/signals/sources/host-readings.ts';
 import {
   type BoardKind,
   BoardTree,

@@ -4,19 +4,19 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseBoardModel } from '../../../../firmware-host/signals/board-model.ts';
-import { FaultPolicy } from '../../../../firmware-host/signals/fault-policy.ts';
+import { parseBoardModel } from '../../../../node/common/signals/board-model.ts';
+import { FaultPolicy } from '../../../../node/common/signals/fault-policy.ts';
 import {
   DEFAULT_FAULT_RULES,
   type FaultRules,
-} from '../../../../firmware-host/signals/fault-rules.ts';
-import { type FaultRow, maxActionOf } from '../../../../firmware-host/signals/fault-table.ts';
+} from '../../../../node/common/signals/fault-rules.ts';
+import { type FaultRow, maxActionOf } from '../../../../node/common/signals/fault-table.ts';
 import {
   type Finding,
   type Reading,
   SIGNALS,
   type SignalName,
-} from '../../../../firmware-host/signals/signal.ts';
+} from '../../../../node/common/signals/signal.ts';
 
 const PI_4 = parseBoardModel('Raspberry Pi 4 Model B Rev 1.4\0');
 const SAMPLE_MS = 1000;

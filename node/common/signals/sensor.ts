@@ -2,7 +2,7 @@
  * Reads one signal, with a timeout. It looks for the signal's source repeatedly, because a driver
  * can load late, be unloaded, or return under another device number.
  */
-import type { Timers } from '../../node/core/clock.ts';
+import type { Timers } from '../../core/clock.ts';
 import type { Reading, SignalName } from './signal.ts';
 import { type SourceLookup, unknown } from './sources/source.ts';
 

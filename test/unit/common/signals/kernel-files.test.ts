@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { listDirectory } from '../../../../firmware-host/signals/kernel-files.ts';
+import { listDirectory } from '../../../../node/common/signals/kernel-files.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 
 test('names are sorted numerically, and a missing directory is empty', async () => {

@@ -3,16 +3,13 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
-import {
-  type FlashDevice,
-  readFlashDevice,
-} from '../../../../firmware-host/signals/flash-device.ts';
-import { FlashMonitor } from '../../../../firmware-host/signals/flash-monitor.ts';
+import { type FlashDevice, readFlashDevice } from '../../../../node/common/signals/flash-device.ts';
+import { FlashMonitor } from '../../../../node/common/signals/flash-monitor.ts';
 import {
   estimateWear,
   formatBytes,
   formatDays,
-} from '../../../../firmware-host/signals/flash-wear.ts';
+} from '../../../../node/common/signals/flash-wear.ts';
 import { OsDisk, writtenBytes } from '../../../../node/storage/log/os-disk.ts';
 import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../../helpers/system/recording-log.ts';

@@ -2,7 +2,7 @@
  * Discovers a board's sensors, polls their kernel files and applies the fault policy. It must never
  * stall the server: a hung sensor is skipped, so that the journal keeps its I/O threads.
  */
-import type { Timers } from '../../node/core/clock.ts';
+import type { Timers } from '../../core/clock.ts';
 import { type BoardModel, readBoardModel } from './board-model.ts';
 import { FaultPolicy } from './fault-policy.ts';
 import type { FaultRules } from './fault-rules.ts';

@@ -1,5 +1,5 @@
 /** Formats the fault policy and the power supply signals for display. */
-import type { BoardFacts } from '../../node/core/boards/board-facts.ts';
+import type { BoardFacts } from '../../core/boards/board-facts.ts';
 import type { FaultRow } from './fault-table.ts';
 import type { BoardState, Finding, SignalName } from './signal.ts';
 
