@@ -2,7 +2,7 @@
 namespace: picket
 name: cluster
 # Must match package.json.
-version: 0.8.0
+version: 0.9.0
 readme: README.md
 authors:
   - The Picket project

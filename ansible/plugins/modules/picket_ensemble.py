@@ -136,7 +136,7 @@ servers:
       in_sync: true
       is_picket: true
       mode: leader
-      version: 3.9.5-picket-0.8.0
+      version: 3.9.5-picket-0.9.0
       zxid: "0x100000007"
 leader:
   description: The ID of the leader; null if there is no leader or more than one.

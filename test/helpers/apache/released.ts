@@ -13,7 +13,13 @@ export interface Release {
   readonly commit: string;
 }
 
-/** Oldest first. Each also has data in `test/fixtures/released-VERSION`. */
+/** The only release whose servers, commands and programs must work beside today's. */
+export const LAST_RELEASE: Release = {
+  version: '0.8.0',
+  commit: 'b09843a45526bbf45478a04948c1c010e2dfc104',
+};
+
+/** Oldest first. The data of each, in `test/fixtures/released-VERSION`, must open. */
 export const RELEASES: readonly Release[] = [
   { version: '0.1.0', commit: '48c2553d3db4563df13dcd9aaeccae36e5d9dbdd' },
   { version: '0.2.0', commit: '8951c593a17daaf79ce1357a1fab7bcb7557cd76' },
@@ -22,9 +28,10 @@ export const RELEASES: readonly Release[] = [
   { version: '0.5.0', commit: '36361973d205279fc0c2d7c1d8f69cb83c2d87f1' },
   { version: '0.6.0', commit: '4cfbfb75b5d423269f109dd858f78c35feb089dd' },
   { version: '0.7.0', commit: '02f9894a7f0cb57bde99f0d9298ecacf1314020a' },
+  LAST_RELEASE,
 ];
 
-/** For tests that repeat with each release's program or data. `--short` keeps only the last. */
+/** For tests that repeat with each release's data. `--short` keeps only the last. */
 export const RELEASES_TO_RUN = isShortRun ? RELEASES.slice(-1) : RELEASES;
 
 export function isBefore(release: Release, version: string): boolean {
