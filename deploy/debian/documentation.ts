@@ -17,6 +17,7 @@ const REFERENCED_FILES = [
   'ARCHITECTURE.md',
   'CHANGELOG.md',
   'CONTRIBUTING.md',
+  'PROTOCOL.md',
   'hw/firmware/supervisor.hex',
   'hw/protocol.md',
   'hw/try.js',

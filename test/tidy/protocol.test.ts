@@ -8,7 +8,7 @@ import { PacketType } from '../../node/core/zab/messages.ts';
 import { codesIn, proseOf, rowsOf } from '../helpers/repository/pages.ts';
 import { readFile } from '../helpers/repository/source-files.ts';
 
-const { text } = readFile('docs/reference/protocol.md');
+const { text } = readFile('PROTOCOL.md');
 const packets = Object.entries(PacketType).map(([key, type]) => ({
   name: key.toUpperCase(),
   type,
@@ -54,7 +54,7 @@ describe('the protocol page', () => {
 
   it('refers only to packets and fields that exist', () => {
     const mentioned = codesIn(proseOf(text)).filter((code) => /^[A-Z]+$/.test(code));
-    const required = rowsOf(text, 'packet').flatMap((cells) => codesIn(cells[3]));
+    const required = rowsOf(text, 'packet').flatMap((cells) => codesIn(cells[2]));
     const known = [...packets.map(({ name }) => name), ...fields];
     const unknown = [...mentioned, ...required].filter((code) => !known.includes(code));
     assert.deepEqual(unknown, []);

@@ -33,8 +33,8 @@ export const ON_SYSTEMD = [
 
 /** The manual and the top-level documents, except the changelog. */
 export function pages(): SourceFile[] {
-  const top = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md'].map(readFile);
-  return [...top, ...filesIn('docs', '.md')];
+  const top = ['README.md', 'ARCHITECTURE.md', 'PROTOCOL.md', 'CONTRIBUTING.md', 'SECURITY.md'];
+  return [...top.map(readFile), ...filesIn('docs', '.md')];
 }
 
 /** `PAGE` or `PAGE#ANCHOR`. A section includes its subsections, and keeps its line numbers. */
