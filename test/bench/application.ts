@@ -1,7 +1,7 @@
 /**
  * `npm run suite -- bench-application [--rounds N] [--apache-rounds N]`: what an unplugged board
  * costs an application, with the library on Picket and with Curator on ZooKeeper. The board has the
- * writer's server and two lock holders. Prints the table of docs/reference/benchmarks.md.
+ * writer's server and two lock holders. Prints a Markdown table.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';

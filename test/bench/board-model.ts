@@ -1,20 +1,24 @@
 /**
  * Models of small boards: a CPU quota, a memory limit and a disk with slow flushes for each server.
- * docs/reference/benchmarks.md gives the sources of the numbers.
  */
 import os from 'node:os';
 import { Cgroup, cgroupsMissing } from './cgroup.ts';
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { type LaunchOptions, SERVERS } from './server-kind.ts';
 
-/** `mips` is the rating of one core by `7za b -mmt=1` of p7zip 16.02. */
+/**
+ * `mips` is the rating of one core by `7za b -mmt=1` of p7zip 16.02, from Thomas Kaiser's sbc-bench
+ * for a cooled Pi 3 B+ and a 64-bit Pi 4 B at 1.8 GHz. The Pi 3's `flushMs` is a random 4 KiB write
+ * to a Kingston class 10 card in a first-generation Pi (GitHub gist frarees/74b2472cd70debdca41c);
+ * the Pi 4's follows from class A1's 500 writes/s (ADMIN magazine 76, 2023).
+ */
 const BOARDS = {
   pi3: { title: 'Raspberry Pi 3', mips: 1046, flushMs: 6.7 },
   pi4: { title: 'Raspberry Pi 4', mips: 1769, flushMs: 2 },
 } as const;
 export const BOARD_NAMES = Object.keys(BOARDS);
 
-/** The same rating for a typical x86 core. */
+/** The same rating for a typical x86 core, such as an Intel N100's. */
 export const DEFAULT_MIPS = 4000;
 const MIPS_MAX = 20_000;
 /** What Linux leaves of 1 GB. */

@@ -1,7 +1,7 @@
 /**
  * `npm run suite -- bench-client-failover [--rounds N]`: how long the library and Curator take to
  * leave a server that falls silent. Both use that server at the same time, with equal session
- * timeouts. Prints the table of docs/reference/benchmarks.md.
+ * timeouts. Prints a Markdown table.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,6 +1,6 @@
 /**
  * `npm run suite -- bench-field [CONDITION...]`: Picket beside ZooKeeper on slow cards and weak
- * links. Prints the table of docs/reference/benchmarks.md. Each round has a new ensemble.
+ * links. Prints a Markdown table. Each round has a new ensemble.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';

@@ -127,7 +127,8 @@ describe('the benchmark table', () => {
 
   it('of a board has its own section in the manual, and is called a model', () => {
     const page = fs.readFileSync(path.join(REPO_DIR, PAGE), 'utf8');
-    const otherSections = page.slice(page.indexOf('## Slow cards'));
+    const otherSections = page.slice(page.indexOf('<!-- npm run suite -- bench-observers'));
+    assert.match(otherSections, /^## /m);
     for (const name of BOARD_NAMES) {
       const filled = updatePage(page, { ...RESULTS, board: boardModel(name, 4000) }, 'board.svg');
       assert.ok(filled.endsWith(otherSections));
