@@ -5,6 +5,7 @@ import type { TimedFault } from './plan.ts';
 import { run } from './run.ts';
 import { ROLE_CHANGES } from './self-care/plans.ts';
 import { generateScenarioPlan, SCENARIOS, type Scenario } from './self-care/scenarios.ts';
+import { generateStandbyPlan } from './self-care/standby-plans.ts';
 
 for (const [name, scenario] of Object.entries<Scenario>(SCENARIOS)) {
   test(name, async () => {
@@ -14,6 +15,14 @@ for (const [name, scenario] of Object.entries<Scenario>(SCENARIOS)) {
     for (const event of scenario.shows ?? []) assert.ok(sightings.has(event), `missing: ${event}`);
   });
 }
+
+test('a standby plan without disks leaves a majority of the voters their data', async () => {
+  // Three of five boards die, so a critically hot standby would be one failure too many.
+  const plan = generateStandbyPlan(70_532_380);
+  assert.equal(plan.voters?.volatileSids?.length, 5);
+  const { violation } = await run(plan, { linesMax: 60 });
+  assert.equal(violation, null, violation?.message);
+});
 
 test('a leader that resumes from a stall does not keep the voters that have died', async () => {
   const shrinkFiveVoters = async (faults: readonly TimedFault[]) => {

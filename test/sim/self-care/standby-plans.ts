@@ -9,6 +9,7 @@ import type { VotersSetup } from './setup.ts';
 
 /** The time for a halted standby to return and be promoted, with a leadership transfer between. */
 export const REPLACEMENT_MS = 20_000;
+const CRITICAL_CELSIUS = 106;
 const FIRST_FAULT_MS = 8000;
 const STEP_MS = REPLACEMENT_MS + 2000;
 
@@ -30,11 +31,15 @@ export function generateStandbyPlan(seed: number): Plan {
     const timing = { atMs: firstDeathMs + step * STEP_MS, forMs: durationMs };
     faults.push({ kind: 'powerCut', target, ...timing });
   }
+  // Without disks, each death erases a copy. A critically hot board cannot replace it, and servers
+  // rightly wait for an operator once a majority of the voters has lost its data.
+  let spareBoards = hasDisks ? sids.length : sids.length - deaths - (max + 1) / 2;
   for (let count = 1 + prng.below(3); count > 0; count -= 1) {
     const atMs = FIRST_FAULT_MS + (prng.oneIn(2) ? 0 : prng.below(durationMs - FIRST_FAULT_MS));
     const forMs = prng.pick([4000, 15_000, 65_000, durationMs]);
-    const celsius = prng.pick([0, 0, 0, 82, 88, 88, 106]);
-    const isShared = celsius !== 106 && !prng.oneIn(3);
+    const celsius = prng.pick([0, 0, 0, 82, 88, 88, spareBoards > 0 ? CRITICAL_CELSIUS : 88]);
+    if (celsius === CRITICAL_CELSIUS) spareBoards -= 1;
+    const isShared = celsius !== CRITICAL_CELSIUS && !prng.oneIn(3);
     for (const target of isShared ? sids : [sid()]) {
       const fault =
         celsius === 0 ? ({ kind: 'sag' } as const) : ({ kind: 'heat', celsius } as const);
