@@ -118,7 +118,7 @@ export const REPAIR_BUGS: readonly Bug[] = [
     name: 'newer-format-repaired',
     description: "a newer version's journal is taken for damage",
     file: 'storage/replica/repair/damage-survey',
-    from: '> SEGMENT_VERSION_WITH_MEMBERS',
+    from: '> SEGMENT_VERSION',
     to: '> Infinity',
     ...IN_TEST,
   },

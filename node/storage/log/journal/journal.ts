@@ -11,7 +11,7 @@
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { assertNever, failInvariant, invariant } from '../../../core/invariant.ts';
-import { type JournalRecord, membersIn } from '../../../core/zab/journal-record.ts';
+import type { JournalRecord } from '../../../core/zab/journal-record.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import type { DiskFile, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
@@ -24,7 +24,6 @@ import { Fold, type FoldState } from './fold.ts';
 import type { JournalLocation } from './journal-reader.ts';
 import { type RecordBody, recordBytes } from './record.ts';
 import { encodeRecord } from './record-body.ts';
-import { SEGMENT_VERSION_WITH_MEMBERS } from './segment-header.ts';
 import { SegmentWriter, type SegmentWriterStart, type StoredSegment } from './segment-writer.ts';
 
 /** 4 MiB: one allocation unit of an SD card. */
@@ -111,8 +110,6 @@ interface Append {
   readonly bodies: readonly RecordBody[];
   readonly bytes: number;
   readonly committed: Zxid;
-  /** The oldest segment version that can hold the records. */
-  readonly version: number;
   readonly startsSegment: boolean;
   readonly onDurable: () => void;
   readonly appendedAtMs: number;
@@ -232,7 +229,6 @@ export class Journal {
     if (this.phase === 'failed' || this.phase === 'closed' || this.onClosed !== null) return;
     const bodies: RecordBody[] = [];
     let bytes = 0;
-    let version = 0;
     for (const record of records) {
       const problem = this.accepted.problem(record);
       if (problem !== null) failInvariant('an appended record continues the journal', { problem });
@@ -241,7 +237,6 @@ export class Journal {
       bodies.push(body);
       bytes += recordBytes(body.payload.length);
       if (body.payload.length >= LARGE_RECORD_BYTES) largeBytes += body.payload.length;
-      if (membersIn(record) !== undefined) version = SEGMENT_VERSION_WITH_MEMBERS;
       if (record.type === 'snapshot') this.logSize = { writtenBytes: 0, allocatedBytes: 0 };
     }
     this.accepted.commit(committed);
@@ -251,7 +246,6 @@ export class Journal {
       bodies,
       bytes,
       committed,
-      version,
       startsSegment,
       onDurable,
       appendedAtMs,
@@ -378,10 +372,8 @@ export class Journal {
     if (waitMs > 0 && this.onClosed === null) return this.writeLater(waitMs);
     this.phase = 'busy';
     const { segments } = this;
-    const needsUpgrade = first.version > segments.version;
     const hasSpace = first.bytes <= segments.remainingBytes || segments.isEmpty;
-    if (hasSpace && !needsUpgrade && !first.startsSegment) return this.write();
-    if (needsUpgrade) segments.upgradeTo(first.version);
+    if (hasSpace && !first.startsSegment) return this.write();
     segments.roll(this.written.state, (error) => {
       if (this.phase !== 'busy') return;
       if (error !== null) return this.fail(error);
@@ -399,18 +391,13 @@ export class Journal {
     });
   }
 
-  /**
-   * Dequeues as many whole appends as fit the batch limit and the open segment, but at least one.
-   * If the segment's format is too old for the first append, the batch is empty: a segment must
-   * have a batch before the journal can roll over to the next one.
-   */
+  /** Dequeues as many whole appends as fit the batch limit and the segment, but at least one. */
   private takeBatch(): Append[] {
     const bytesMax = Math.min(this.batchBytesMax, this.segments.remainingBytes);
     let bytes = 0;
     let count = 0;
     for (const append of this.queue) {
       if (count > 0 && (bytes + append.bytes > bytesMax || append.startsSegment)) break;
-      if (append.version > this.segments.version) break;
       bytes += append.bytes;
       count += 1;
     }

@@ -31,7 +31,7 @@ import { type JournalHistory, type JournalReadResult, readJournal } from './jour
 import { removeFallback } from './reclaim.ts';
 import { RecordType } from './record.ts';
 import type { CommittedSink } from './replay.ts';
-import { segmentName, segmentVersionOf } from './segment-header.ts';
+import { segmentName } from './segment-header.ts';
 import {
   buildSealedBlock,
   buildSegment,
@@ -71,7 +71,6 @@ function beginJournal(options: JournalOptions): Recovered {
     segments: [],
     unusedSeqs: [],
     previousKey: null,
-    state: EMPTY_STATE,
   });
   return {
     sid: options.sid,
@@ -146,9 +145,9 @@ function startSegment(
   options: JournalOptions,
   seq: number,
   first: FirstBatch,
-  existing: Pick<JournalReadResult, 'segments' | 'unusedSeqs' | 'previousKey' | 'state'>,
+  existing: Pick<JournalReadResult, 'segments' | 'unusedSeqs' | 'previousKey'>,
   damagedFiles: readonly string[] = [],
-): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares' | 'version' | 'grows'> {
+): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares' | 'grows'> {
   const { disk, directory, sid, newSeed } = options;
   const { segments, unusedSeqs, previousKey } = existing;
   const layout = blockLayoutOf(options);
@@ -160,11 +159,10 @@ function startSegment(
   const throwOnError = (error: Error | null): void => {
     if (error !== null) throw error;
   };
-  const version = segmentVersionOf(existing.state);
   // A file that grows reserves no space, and a spare costs nothing to reuse.
   const grows =
     options.hasCrashedEarly === true && spares.length === 0 && !isLowOnSpace(options, 0);
-  const identity = { version, sid, seq, seed: newSeed(), fileBytes: grows ? 0 : segmentBytes };
+  const identity = { sid, seq, seed: newSeed(), fileBytes: grows ? 0 : segmentBytes };
   const image = buildSegment(identity, layout, first);
   pool.createSegment(image, grows, (error, file) => {
     throwOnError(error);
@@ -183,7 +181,6 @@ function startSegment(
     file: disk.openSync(path.join(directory, segmentName(seq)), 'durable'),
     chain: image.chain,
     grows,
-    version,
     segments: [
       ...segments,
       { seq, precedingZxid: lastZxidOf(first.state), previous: first.previous },

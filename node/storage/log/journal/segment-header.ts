@@ -10,10 +10,7 @@
  * seals the previous segment, so switching segments needs no extra flush that would delay writes.
  *
  * Format version 1, which can still be read, kept all metadata in the header and let files grow.
- * Version 3 has the layout of version 2, and may also store the membership. The version was raised
- * so that release 0.2.0 refuses to open such a segment; otherwise it would mistake a membership
- * record for a torn write and drop it. To keep downgrades possible, a journal moves to version 3
- * only just before its first membership record.
+ * Version 2, which can be read too, has the layout of version 3, but never stores the membership.
  */
 
 import {
@@ -31,8 +28,7 @@ import type { Ancestor } from '../../../core/zab/history.ts';
 import type { FoldState, ZxidRange } from './fold.ts';
 import { readCborZxid, readEpoch, readOptionalMembers } from './record-body.ts';
 
-export const SEGMENT_VERSION = 2;
-export const SEGMENT_VERSION_WITH_MEMBERS = 3;
+export const SEGMENT_VERSION = 3;
 const U32_MAX = 2 ** 32 - 1;
 
 export interface PreviousSegment {
@@ -76,15 +72,10 @@ export function segmentSeq(name: string): number | null {
   return NAME.test(name) ? Number.parseInt(name.slice(0, 16), 16) : null;
 }
 
-/** The oldest version that can hold a journal in this state. */
-export function segmentVersionOf({ members }: FoldState): number {
-  return members === undefined ? SEGMENT_VERSION : SEGMENT_VERSION_WITH_MEMBERS;
-}
-
-export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
-  const { version, sid, seq, seed, start, alignment, written, fileBytes } = header;
+export function encodeSegmentHeader(header: Omit<SegmentHeader, 'version'>): Uint8Array {
+  const { sid, seq, seed, start, alignment, written, fileBytes } = header;
   return encodeCbor({
-    version,
+    version: SEGMENT_VERSION,
     sid: cborInteger(sid),
     seq: cborInteger(seq),
     seed,
@@ -105,8 +96,8 @@ export function decodeSegmentHeader(
 ): { readonly header: SegmentHeader; readonly begin: SegmentBegin | null } {
   const map = readMap(decodeCbor(payload), 'segment header');
   const version = readInteger(map.get('version'), 'version');
-  if (version < 1 || version > SEGMENT_VERSION_WITH_MEMBERS) {
-    const range = `1 to ${SEGMENT_VERSION_WITH_MEMBERS}`;
+  if (version < 1 || version > SEGMENT_VERSION) {
+    const range = `1 to ${SEGMENT_VERSION}`;
     throw new CborError(`a supported segment version, ${range} (found ${version})`);
   }
   const readUint32 = (name: string): number => readInteger(map.get(name), name, 0, U32_MAX);

@@ -22,7 +22,7 @@ const HEADER_BYTES_MAX = 192;
 
 const EMPTY_PAYLOAD = new Uint8Array();
 
-export type SegmentIdentity = Pick<SegmentHeader, 'version' | 'sid' | 'seq' | 'seed' | 'fileBytes'>;
+export type SegmentIdentity = Pick<SegmentHeader, 'sid' | 'seq' | 'seed' | 'fileBytes'>;
 
 /** What recovery puts into the first batch of a new segment. */
 export interface FirstBatch extends SegmentBegin {

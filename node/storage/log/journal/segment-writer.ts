@@ -53,8 +53,6 @@ export interface SegmentWriterStart {
   readonly chain: ChainState;
   /** The open file is not preallocated. */
   readonly grows: boolean;
-  /** The format version of the open segment. */
-  readonly version: number;
   /** Oldest first; the last one is open. */
   readonly segments: readonly SegmentInfo[];
   /** Names of the files available for reuse. */
@@ -69,7 +67,6 @@ export interface StoredSegment extends Seal {
 
 interface ReadySegment {
   readonly seq: number;
-  readonly version: number;
   readonly grows: boolean;
   readonly file: DiskFile;
   readonly chain: ChainState;
@@ -90,9 +87,6 @@ export class SegmentWriter {
   private scratch = Buffer.alloc(0);
   private file: DiskFile;
   private chain: ChainState;
-  private openVersion: number;
-  /** The format version of segments that are prepared from now on. */
-  private nextVersion: number;
   /** The open file is allocated up to here; writing further grows it. */
   private allocatedEnd: number;
   /** The begin record, if the open segment has no batch yet. */
@@ -117,8 +111,6 @@ export class SegmentWriter {
     this.segments = [...start.segments];
     this.file = start.file;
     this.chain = start.chain;
-    this.openVersion = start.version;
-    this.nextVersion = start.version;
     // The file exceeds `segmentBytes` if its first batch was larger than a segment.
     this.allocatedEnd = Math.max(
       start.grows ? 0 : options.segmentBytes,
@@ -132,11 +124,6 @@ export class SegmentWriter {
 
   get count(): number {
     return this.segments.length;
-  }
-
-  /** The format version of the open segment. */
-  get version(): number {
-    return this.openVersion;
   }
 
   /** The journal is durable up to this position. */
@@ -241,7 +228,6 @@ export class SegmentWriter {
     this.segments.push({ seq: next.seq, precedingZxid: lastZxidOf(state), previous: { end, crc } });
     this.file = next.file;
     this.chain = next.chain;
-    this.openVersion = next.version;
     this.allocatedEnd = next.grows ? next.chain.offset : this.options.segmentBytes;
     this.next = 'none';
     done(null);
@@ -251,12 +237,6 @@ export class SegmentWriter {
   prepare(): boolean {
     if (this.next === 'none') this.prepareNext();
     return this.next !== 'preparing';
-  }
-
-  /** Sets the format of future segments. One that is already being prepared keeps its version. */
-  upgradeTo(version: number): void {
-    invariant(version > this.openVersion, 'the segment format only rises', { version });
-    this.nextVersion = version;
   }
 
   /** Recycles obsolete segments, oldest first and each durably, so power loss leaves no gap. */
@@ -349,8 +329,7 @@ export class SegmentWriter {
     this.next = 'preparing';
     const seq = this.openSegment.seq + 1;
     const grows = this.nextGrows;
-    const version = this.nextVersion;
-    const identity = { version, sid, seq, seed: newSeed(), fileBytes: grows ? 0 : segmentBytes };
+    const identity = { sid, seq, seed: newSeed(), fileBytes: grows ? 0 : segmentBytes };
     const image = buildSegment(identity, this.options, null);
     this.pool.createSegment(image, grows, (error, file) => {
       const failure = error ?? (file === null ? new Error('no segment file') : null);
@@ -359,7 +338,7 @@ export class SegmentWriter {
       if (failure !== null || file === null) {
         this.next = failure ?? 'none';
         if (callback === null && failure !== null) onNextFailed(failure);
-      } else this.next = { seq, version, grows, file, chain: image.chain };
+      } else this.next = { seq, grows, file, chain: image.chain };
       callback?.();
     });
   }
@@ -368,9 +347,7 @@ export class SegmentWriter {
   private get nextGrows(): boolean {
     const { offset, batch } = this.chain;
     const batchBlocks = offset / Math.max(1, batch) / this.options.blockBytes;
-    // Writes are blocked during a format upgrade, so there is no time to preallocate.
-    const isUrgent = this.isShuttingDown || this.nextVersion !== this.openVersion;
-    const shouldPreallocate = batchBlocks <= LARGE_BATCH_BLOCKS && !isUrgent;
+    const shouldPreallocate = batchBlocks <= LARGE_BATCH_BLOCKS && !this.isShuttingDown;
     return !shouldPreallocate && this.pool.spareNames.length === 0;
   }
 

@@ -15,7 +15,7 @@ import { isHighWaterMarkFile } from '../../log/journal/high-water-mark.ts';
 import { readSegment } from '../../log/journal/journal-files.ts';
 import { findRecord, HEADER_KEY, RecordType, readSegmentRecord } from '../../log/journal/record.ts';
 import { decodeRecord } from '../../log/journal/record-body.ts';
-import { SEGMENT_VERSION_WITH_MEMBERS, segmentSeq } from '../../log/journal/segment-header.ts';
+import { SEGMENT_VERSION, segmentSeq } from '../../log/journal/segment-header.ts';
 import {
   type DataDirs,
   journalDirectoryOf,
@@ -101,7 +101,7 @@ function findObstacle(disk: Disk, config: PeerConfig): string | null {
     const header = readSegmentRecord(head, 0, HEADER_KEY);
     if (header === null) continue;
     const fields = decodeFields(header.payload);
-    if (Number(fields.get('version')) > SEGMENT_VERSION_WITH_MEMBERS) return NEWER_FORMAT;
+    if (Number(fields.get('version')) > SEGMENT_VERSION) return NEWER_FORMAT;
     const sid = Number(fields.get('sid'));
     if (sid !== config.sid) return `the journal belongs to server ${sid}`;
   }

@@ -1,4 +1,4 @@
-/** The membership in the journal, and the format version that keeps release 0.2.0 away from it. */
+/** The membership in the journal. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
@@ -7,8 +7,6 @@ import { CONFIG_PATH } from '../../../../node/core/tree/special-znodes.ts';
 import { makeZxid } from '../../../../node/core/zxid.ts';
 import { findJournal, readSegment } from '../../../../node/storage/log/journal/journal-files.ts';
 import { readJournalSummary } from '../../../../node/storage/log/journal/journal-reader.ts';
-import { RecordType } from '../../../../node/storage/log/journal/record.ts';
-import { scanSegment } from '../../../../node/storage/log/journal/segment-reader.ts';
 import { readPicketData } from '../../../../node/storage/offline/picket-data.ts';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
 import {
@@ -39,46 +37,25 @@ function setUp(bodyBytes: number) {
   return harness;
 }
 
-test('a journal without a reconfiguration keeps version 2', () => {
-  const harness = setUp(10_000);
-  appendNow(harness, [txn(1, 2, 10_000)]);
-  assert.equal(recover(harness.disk).members, null);
-  assert.deepEqual(
-    new Set(segmentsOf(harness.disk).map(({ header }) => header.version)),
-    new Set([2]),
-  );
-});
-
-// Beyond half a segment, the next one has been prepared in version 2.
-for (const bodyBytes of [100, 10_000]) {
-  test(`after ${bodyBytes} bytes, no crash leaves the members in a segment of version 2`, () => {
-    for (let step = 1, isDurable = false; !isDurable; step += 1) {
-      const { disk, recovered } = setUp(bodyBytes);
-      disk.failAt(disk.operations + step, { type: 'crash' });
-      try {
-        recovered.journal.append([txn(1, 2)], 0, () => undefined);
-        recovered.journal.append([txn(1, 3)], 0, () => undefined);
-        recovered.journal.append([RECORD, txn(1, 4)], 0, () => {
-          isDurable = true;
-        });
-        disk.run();
-      } catch (error) {
-        if (!(error instanceof SimCrash)) throw error;
-      }
-      disk.clearFaults();
-      disk.powerCut(new Prng(step));
-      const after = recover(disk);
-      if (isDurable || zxidsOf(after).length === 4) assert.deepEqual(after.members, MEMBERS);
-      const segments = segmentsOf(disk);
-      assert.equal(segments.at(-1)?.header.version, after.members === null ? 2 : 3);
-      for (const [index, segment] of segments.entries()) {
-        const { records } = scanSegment(segment, segments[index + 1]?.begin?.previous ?? null);
-        const hasMembers = records.some(({ type }) => type === RecordType.members);
-        assert.ok(!hasMembers || segment.header.version === 3, `step ${step}`);
-      }
+test('a crash keeps the members if it keeps the transaction after them', () => {
+  for (let step = 1, isDurable = false; !isDurable; step += 1) {
+    const { disk, recovered } = setUp(100);
+    disk.failAt(disk.operations + step, { type: 'crash' });
+    try {
+      recovered.journal.append([RECORD, txn(1, 2)], 0, () => {
+        isDurable = true;
+      });
+      disk.run();
+    } catch (error) {
+      if (!(error instanceof SimCrash)) throw error;
     }
-  });
-}
+    disk.clearFaults();
+    disk.powerCut(new Prng(step));
+    const after = recover(disk);
+    if (isDurable || zxidsOf(after).length === 2) assert.deepEqual(after.members, MEMBERS);
+    for (const { header } of segmentsOf(disk)) assert.equal(header.version, 3);
+  }
+});
 
 test('the members outlive the segment of their record', () => {
   const harness = setUp(100);
