@@ -79,13 +79,12 @@ warn_of_java_properties() {
   done
 }
 
-read_config() { # sets DATADIR, DATALOGDIR, PORT, ADDRESS, SECURE_PORT and SECURE_ADDRESS
+read_config() { # sets DATADIR, PORT, ADDRESS, SECURE_PORT and SECURE_ADDRESS
   local values
-  values=$("${PICKET[@]}" setting "$ZOOCFG" dataDir dataLogDir clientPort clientPortAddress \
+  values=$("${PICKET[@]}" setting "$ZOOCFG" dataDir clientPort clientPortAddress \
     secureClientPort secureClientPortAddress) || exit 1
   {
     IFS= read -r DATADIR
-    IFS= read -r DATALOGDIR
     read -r PORT
     read -r ADDRESS
     read -r SECURE_PORT
@@ -117,7 +116,7 @@ find_files() { # sets LOCK, ZOOPIDFILE and OUT
 # True for the peer that uses this dataDir: it has the lock file open. A pid alone says nothing, for
 # after a reboot, or in another container, it is somebody else's.
 is_peer() { # PID
-  local file journal
+  local file
   kill -0 "$1" 2> /dev/null || return 1
   if [ ! -d /proc/self/fd ]; then
     case $(ps -p "$1" -o args= 2> /dev/null) in *" server $ZOOCFG") return 0 ;; *) return 1 ;; esac
@@ -125,9 +124,7 @@ is_peer() { # PID
   for file in "/proc/$1/fd/"*; do
     [ "$file" -ef "$LOCK" ] && return 0
   done
-  # A peer of version 0.1.0 has no such file, but its journal is open.
-  journal=$(readlink -f "${DATALOGDIR:-$DATADIR}/journal") || return 1
-  readlink "/proc/$1/fd/"* 2> /dev/null | grep -qF "$journal/"
+  return 1
 }
 
 # Who uses this dataDir, whoever started it; false when nobody does. Has the lock for a moment, which
@@ -176,12 +173,9 @@ start() {
   # Every mistake in the file, where it is seen.
   if findings=$("${PICKET[@]}" check --json "$ZOOCFG" 2> /dev/null); then
     warnings=$(address_warnings <<< "$findings")
-  elif findings=$("${PICKET[@]}" check "$ZOOCFG" 2>&1); then
-    # Versions up to 0.2.0 have no --json.
-    warnings=$(grep -F 'a start would wait for it' <<< "$findings")
   else
     echo FAILED TO START
-    echo "$findings" >&2
+    "${PICKET[@]}" check "$ZOOCFG" >&2
     exit 1
   fi
   mkdir -p "$(dirname "$OUT")" || exit 1

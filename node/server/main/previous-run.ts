@@ -1,17 +1,17 @@
 /**
  * Infers how the previous run of a server ended, from what it left behind. A server cannot record a
- * power cut or a kill, and records a halt only in memory that a reboot clears. It removes its lock
- * file only in a clean shutdown, and the kernel's boot id in that file distinguishes a reboot from
+ * power cut or a kill, and records a halt only in memory that a reboot clears. It removes its crash
+ * marker only in a clean shutdown, and the kernel's boot id in that file distinguishes a reboot from
  * a crash.
  */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import {
+  CRASH_MARKER_NAME,
   type DataDirs,
   journalDirectoryOf,
   KERNEL_LOCK_NAME,
-  LOCK_NAME,
 } from '../../storage/log/layout.ts';
 import { currentProcessOwner, parseLockOwner } from '../../storage/log/lock/lock-owner.ts';
 import type { PeerEvent } from '../admin/events/peer-event.ts';
@@ -36,16 +36,16 @@ export function readPreviousRun(dirs: DataDirs, fault: Fault | null): PreviousRu
   const modifiedMs = (...parts: string[]): number =>
     Math.floor(fs.statSync(path.join(...parts)).mtimeMs);
   try {
-    const lockFile = path.join(dataDir, LOCK_NAME);
-    if (fs.statSync(lockFile, { throwIfNoEntry: false })?.isFile() !== true)
+    const marker = path.join(dataDir, CRASH_MARKER_NAME);
+    if (fs.statSync(marker, { throwIfNoEntry: false })?.isFile() !== true)
       return { end: 'shutdown', endMs: modifiedMs(dataDir, KERNEL_LOCK_NAME) };
-    const startMs = modifiedMs(lockFile);
+    const startMs = modifiedMs(marker);
     const journal = journalDirectoryOf({ dataLogDir });
     const segments = fs.existsSync(journal) ? fs.readdirSync(journal) : [];
     const aliveMs = Math.max(startMs, ...segments.map((name) => modifiedMs(journal, name)));
     const bootMs = Math.round(Date.now() - 1000 * os.uptime());
     // The file is never flushed, so a power cut can leave it empty. That counts as a reboot.
-    const owner = parseLockOwner(fs.readFileSync(lockFile, 'utf8'));
+    const owner = parseLockOwner(fs.readFileSync(marker, 'utf8'));
     if (owner?.bootId !== currentProcessOwner().bootId)
       return { end: 'reboot', startMs, aliveMs, endMs: bootMs };
     const haltMs = Math.round(bootMs + 1000 * (fault?.atSeconds ?? 0));

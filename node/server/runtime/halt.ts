@@ -16,7 +16,6 @@ import {
   ForeignJournalError,
   JournalDamagedError,
   JournalMissingError,
-  LockNotAFileError,
   NotRepairedError,
   OldJournalError,
   RecoveryUnfinishedError,
@@ -75,7 +74,6 @@ export function exitCodeOf(error: unknown): ExitCode {
     error instanceof FilesDeniedError ||
     error instanceof ForeignFilesError ||
     error instanceof JournalMissingError ||
-    error instanceof LockNotAFileError ||
     error instanceof RecoveryUnfinishedError ||
     error instanceof VotersFileError
   ) {

@@ -158,16 +158,6 @@ export class DataDirLockedError extends StorageError {
   }
 }
 
-export class LockNotAFileError extends StorageError {
-  constructor(file: string) {
-    super(
-      'LockNotAFileError',
-      `${file} is not a regular file, so it cannot be used as a lock`,
-      'Remove it: the server creates the file automatically',
-    );
-  }
-}
-
 /** The journal was restored from an old copy, or the disk with the current one is not mounted. */
 export class OldJournalError extends StorageError {
   /** `evidence` is the file that records the journal's high-water mark. */

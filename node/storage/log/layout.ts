@@ -23,7 +23,8 @@ export const POWER_SOCKET = 'picket-power.sock';
 export const SERVER_SOCKET = 'picket-peer.sock';
 /** A server that has reached a connection limit serves its own board's commands here. */
 export const RESERVE_SOCKET = 'picket-reserve.sock';
-export const LOCK_NAME = 'picket.lock';
+/** Exists from locking the directory until a clean shutdown. */
+export const CRASH_MARKER_NAME = 'picket.lock';
 export const KERNEL_LOCK_NAME = 'picket.flock';
 /** Staging directory of an import. The first server to start removes it. */
 export const STAGING_NAME = 'picket.unfinished';

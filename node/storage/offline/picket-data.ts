@@ -24,7 +24,7 @@ import type { CommittedSink } from '../log/journal/replay.ts';
 import {
   type DataDirs,
   journalDirectoryOf,
-  LOCK_NAME,
+  KERNEL_LOCK_NAME,
   snapshotDirectoryOf,
 } from '../log/layout.ts';
 import { lockOwner } from '../log/lock/lock-file.ts';
@@ -153,6 +153,7 @@ class UnconfirmedDataError extends StorageError {
 export function expectStopped(directories: DataDirs): void {
   for (const directory of new Set([directories.dataDir, directories.dataLogDir])) {
     const pid = lockOwner(directory);
-    if (pid !== undefined) throw new DataDirLockedError(path.join(directory, LOCK_NAME), pid);
+    if (pid !== undefined)
+      throw new DataDirLockedError(path.join(directory, KERNEL_LOCK_NAME), pid);
   }
 }

@@ -125,10 +125,10 @@ test('picket check and the server report an unknown four-letter word in the whit
   await program.stop();
 });
 
-test('a lock that is not a file is reported', async () => {
+test('a crash marker that is not a file is reported', async () => {
   home.configure(clientPort);
   fs.mkdirSync(path.join(home.dataDir, 'picket.lock'), { recursive: true });
-  assertExit(await home.runToExit(), ExitCode.dataDir, /picket\.lock is not a regular file/);
+  assertExit(await home.runToExit(), ExitCode.dataDir, /picket\.lock/);
 });
 
 test('a busy wildcard client port is reported as in use "on all addresses"', async () => {
@@ -230,7 +230,7 @@ test('a permission error names the inaccessible path, at any level', async () =>
   const top = path.join(home.dir, 'top');
   const dataDir = path.join(top, 'data');
   const journal = path.join(dataDir, 'journal');
-  const lock = path.join(dataDir, 'picket.lock');
+  const lock = path.join(dataDir, 'picket.flock');
   home.configure(clientPort, [], dataDir);
   fs.mkdirSync(journal, { recursive: true });
   fs.writeFileSync(lock, '');

@@ -5,16 +5,18 @@
  * its name always refers to the same inode. Its contents identify the owner.
  *
  * Some file systems grant the lock to two boards at the same time, and some systems lack the
- * `flock` command. In both cases the owner also writes a periodic heartbeat to the file. The lock
- * file of version 0.1.0 (old-lock.ts) is written and honored too.
+ * `flock` command. In both cases the owner also writes a periodic heartbeat to the file.
+ *
+ * The owner also keeps a crash marker, `picket.lock`, which excludes nobody. Only a release removes
+ * it, so the next start can tell from it when and in which boot an unfinished run began.
  */
 
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../../core/system-error.ts';
 import { DataDirLockedError, explainDirectoryError, explainDiskError } from '../errors.ts';
-import { KERNEL_LOCK_NAME } from '../layout.ts';
-import { createPrivateFile, PRIVATE_FILE_MODE } from '../private-files.ts';
+import { CRASH_MARKER_NAME, KERNEL_LOCK_NAME } from '../layout.ts';
+import { createPrivateFile, PRIVATE_FILE_MODE, writePrivateFile } from '../private-files.ts';
 import {
   heartbeatTimeoutMs,
   initialHeartbeatText,
@@ -32,7 +34,6 @@ import {
   isInRootPidNamespace,
   parseLockOwner,
 } from './lock-owner.ts';
-import { findOldLockOwner, readOldLock, removeOldLock, writeOldLock } from './old-lock.ts';
 
 /** Retry this long: tools take the lock briefly, and a stopping server may still hold it. */
 const LOCK_TIMEOUT_MS = 2000;
@@ -99,7 +100,7 @@ export function lockDirectory(directory: string, options?: LockOptions): Directo
  */
 export function lockOwner(directory: string): number | null | undefined {
   try {
-    return isLocked(directory) ? findHolderPid(directory) : findOldLockOwner(directory);
+    return isLocked(directory) ? findHolderPid(directory) : undefined;
   } catch {
     return undefined;
   }
@@ -144,12 +145,12 @@ function acquireLock(
   const sharedType = detectSharedFileSystem(directory);
   const sharedReason = sharedType === null ? null : `${directory} is on ${sharedType}`;
   const fallbackReason = 'problem' in result ? result.problem : sharedReason;
-  const previousOldLock = readOldLock(directory);
   if (fallbackReason !== null && isOwnerAlive(directory, beatMs)) {
     throw new DataDirLockedError(file, findHolderPid(directory));
   }
-  const oldLockText = writeOldLock(directory, previousOldLock, currentProcessOwner());
   const owner = formatLockOwner(currentProcessOwner());
+  const marker = path.join(directory, CRASH_MARKER_NAME);
+  writeCrashMarker(marker, owner);
   fs.ftruncateSync(fd);
   fs.writeSync(fd, initialHeartbeatText(owner), 0);
   let stopHeartbeat = (): void => {};
@@ -164,9 +165,10 @@ function acquireLock(
     if (!isHeld) return;
     isHeld = false;
     stopHeartbeat();
-    removeOldLock(directory, oldLockText);
-    // Leave the contents alone if another process has taken over.
-    if (fs.readFileSync(file, 'utf8').startsWith(`${owner} `)) fs.ftruncateSync(fd);
+    // Leave both files alone if another process has taken over.
+    if (!fs.readFileSync(file, 'utf8').startsWith(`${owner} `)) return;
+    fs.rmSync(marker, { force: true });
+    fs.ftruncateSync(fd);
   };
   const release = (): void => {
     if (!isHeld) return;
@@ -177,6 +179,17 @@ function acquireLock(
     }
   };
   return { release, releaseAtExit };
+}
+
+function writeCrashMarker(file: string, owner: string): void {
+  try {
+    // Replace it, because another user may own it.
+    if (fs.existsSync(file)) fs.unlinkSync(file);
+    // After a rollback, 0.8.0 would take a pid without the leading 0 for a holder of the lock.
+    writePrivateFile(file, `0${owner}\n`, { flush: false });
+  } catch (error) {
+    throw explainDirectoryError(error, file);
+  }
 }
 
 const LOCK_LOST_REMEDY =

@@ -17,11 +17,8 @@ export interface Owner {
   readonly bootId: string;
 }
 
-/**
- * The process's pid in this namespace, or the reason why there is none. A `hidden` process may be
- * running outside this container.
- */
-export type ProcessLookup = number | 'gone' | 'hidden' | 'of another boot';
+/** The process's pid in this namespace, or why there is none. A container sees only its own. */
+export type ProcessLookup = number | 'gone' | 'of another boot';
 
 /** The kernel's name for the root pid namespace. */
 const ROOT_PID_NAMESPACE = 'pid:[4026531836]';
@@ -59,10 +56,7 @@ export function findProcess(owner: Owner): ProcessLookup {
       readNamespacePid(name) === owner.pid
     );
   });
-  if (hostPid !== undefined) return Number(hostPid);
-  // A process older than this container's pid 1 runs outside the container.
-  const isOlder = Number(owner.startTime) < Number(readStartTime(1));
-  return isOlder && !isInRootPidNamespace() ? 'hidden' : 'gone';
+  return hostPid === undefined ? 'gone' : Number(hostPid);
 }
 
 /** False in a container, which cannot see all processes of the board. */

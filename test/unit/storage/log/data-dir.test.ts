@@ -12,7 +12,7 @@ import {
   JournalMissingError,
 } from '../../../../node/storage/log/errors.ts';
 import { recoverJournal } from '../../../../node/storage/log/journal/recovery.ts';
-import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../../node/storage/log/layout.ts';
+import { CRASH_MARKER_NAME, KERNEL_LOCK_NAME } from '../../../../node/storage/log/layout.ts';
 import { OsDisk } from '../../../../node/storage/log/os-disk.ts';
 import { verifyData } from '../../../../node/tools/cli/log/verify.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
@@ -32,7 +32,7 @@ test('directories are created, locked and released', () => {
   opened.lock.release();
   opened.lock.release();
   assert.ok(
-    !fs.existsSync(path.join(directory, 'd', LOCK_NAME)),
+    !fs.existsSync(path.join(directory, 'd', CRASH_MARKER_NAME)),
     'a failed attempt releases its locks',
   );
   openDataDirs(dirs).lock.release();

@@ -5,12 +5,17 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it, mock } from 'node:test';
 import { DataDirLockedError } from '../../../../node/storage/log/errors.ts';
-import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../../node/storage/log/layout.ts';
+import { CRASH_MARKER_NAME, KERNEL_LOCK_NAME } from '../../../../node/storage/log/layout.ts';
 import {
   type LockOptions,
   lockDirectory,
   lockOwner,
 } from '../../../../node/storage/log/lock/lock-file.ts';
+import {
+  currentProcessOwner,
+  formatLockOwner,
+  parseLockOwner,
+} from '../../../../node/storage/log/lock/lock-owner.ts';
 import { Program, until } from '../../../helpers/system/processes.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 
@@ -169,7 +174,7 @@ describe('the directory lock', () => {
     const lock = lockDirectory(directory);
     const copy = path.join(directory, 'copy');
     fs.mkdirSync(copy);
-    for (const name of [KERNEL_LOCK_NAME, LOCK_NAME]) {
+    for (const name of [KERNEL_LOCK_NAME, CRASH_MARKER_NAME]) {
       fs.copyFileSync(path.join(directory, name), path.join(copy, name));
     }
     assert.equal(lockOwner(copy), undefined);
@@ -177,66 +182,24 @@ describe('the directory lock', () => {
     lock.release();
   });
 
-  it('works without hard links', () => {
-    mock.method(fs, 'linkSync', () => {
-      throw Object.assign(new Error('EPERM'), { code: 'EPERM' });
-    });
-    const lock = lockDirectory(directory);
-    assert.deepEqual(fs.readdirSync(directory).sort(), [KERNEL_LOCK_NAME, LOCK_NAME]);
-    assert.throws(() => lockDirectory(directory, NO_RETRY), DataDirLockedError);
-    lock.release();
-    assert.deepEqual(fs.readdirSync(directory), [KERNEL_LOCK_NAME]);
-  });
-});
-
-describe('a server of version 0.1.0', () => {
-  /** The lock file contents that 0.1.0 writes. */
-  function formatOldLock(pid: number): string {
-    const stat = fs.readFileSync(`/proc/${pid}/stat`, 'utf8');
-    const startTime = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
-    const bootId = fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-    return `${pid} ${startTime} ${bootId}\n`;
-  }
-
-  it('blocks other processes from locking while it runs', async () => {
-    const oldServer = run("console.log('runs'); setInterval(() => {}, 1000);");
-    await oldServer.waitFor(/runs/);
-    const file = path.join(directory, LOCK_NAME);
-    fs.writeFileSync(file, formatOldLock(oldServer.pid));
-    assert.equal(lockOwner(directory), oldServer.pid);
-    const expected = new RegExp(`process ${oldServer.pid} is using`);
-    assert.throws(() => lockDirectory(directory, NO_RETRY), expected);
-    if (hasNamespaces) {
-      const hidden = await tryLock({ inNamespace: true });
-      assert.match(
-        hidden,
-        /from version 0\.1\.0\. If that server is still running in another container/,
-      );
-    }
-    assert.equal(fs.readFileSync(file, 'utf8'), formatOldLock(oldServer.pid));
-    await oldServer.stop('SIGKILL');
-    assert.equal(lockOwner(directory), undefined);
-    lockDirectory(directory, NO_RETRY).release();
-  });
-
-  it('leaves a stale lock after a reboot, pid reuse or a partial write', () => {
-    const [pid = '', startTime = '', bootId = ''] = formatOldLock(process.pid).trim().split(' ');
-    const stale = [`${pid} ${startTime} other-boot\n`, `${pid} 1 ${bootId}\n`, '', 'nonsense'];
-    for (const content of stale) {
-      fs.writeFileSync(path.join(directory, LOCK_NAME), content);
+  it('replaces the crash marker of an earlier run, whatever it holds', () => {
+    const marker = path.join(directory, CRASH_MARKER_NAME);
+    const owner = currentProcessOwner();
+    for (const content of [`${formatLockOwner(owner)}\n`, '0 - other-boot\n', '', 'nonsense']) {
+      fs.writeFileSync(marker, content);
+      assert.equal(lockOwner(directory), undefined);
       const lock = lockDirectory(directory, NO_RETRY);
-      const newContent = fs.readFileSync(path.join(directory, LOCK_NAME), 'utf8');
-      assert.notEqual(newContent, content);
+      assert.deepEqual(parseLockOwner(fs.readFileSync(marker, 'utf8')), owner);
       lock.release();
+      assert.deepEqual(fs.readdirSync(directory), [KERNEL_LOCK_NAME]);
     }
   });
 
-  it('keeps the lock file that it took over when this process releases', () => {
-    const file = path.join(directory, LOCK_NAME);
+  it('leaves the crash marker to a process that has taken over', () => {
     const lock = lockDirectory(directory);
-    fs.writeFileSync(file, '1 2 3\n');
+    fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), '1 2 other-board 0000000000\n');
     lock.release();
-    assert.equal(fs.readFileSync(file, 'utf8'), '1 2 3\n');
+    assert.ok(fs.existsSync(path.join(directory, CRASH_MARKER_NAME)));
   });
 });
 
