@@ -36,7 +36,7 @@ test('a section has its subsections, and ends before the next one', async () => 
   assert.deepEqual(output.match(/(?<=^##+ ).*/gm), headingsOf(text));
 });
 
-test('accepts short names, copied punctuation, and what released versions print', async () => {
+test('accepts short names, copied punctuation, and paths', async () => {
   const section = await sh('picket help operate/recovery#replacing-a-disk');
   for (const topic of [
     'recovery#replacing-a-disk].',

@@ -6,7 +6,6 @@ import {
   type BackupRequest,
   decodeBackupReply,
 } from '../../../server/net/local/backup-messages.ts';
-import type { PingMessage } from '../../../server/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../../server/net/local/local-link.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { SERVER_SOCKET } from '../../../storage/log/layout.ts';
@@ -27,18 +26,10 @@ export class LocalSource implements BackupSource {
   }
 
   download(sink: BackupSink): Promise<void> {
-    let isAccepted = false;
     let missingBytes = Number.POSITIVE_INFINITY;
-    // The ping detects an older server, which ignores the backup request and sends the pong first.
-    return this.exchange([{ type: 'backup' }, { type: 'ping', count: 0 }], (reply) => {
-      if (reply === 'pong') {
-        if (isAccepted) return false;
-        const problem = 'the running server is a version without local backups';
-        throw new CommandError(problem, ExitCode.unreachable, 'Restart it to finish its upgrade');
-      }
+    return this.exchange({ type: 'backup' }, (reply) => {
       if (reply.type === 'backupFailed')
         throw new UnavailableError(ExitCode.rejected, reply.reason);
-      isAccepted = true;
       if (reply.type === 'backupSize') {
         missingBytes = reply.bytes;
         sink.expect(reply.bytes);
@@ -51,13 +42,13 @@ export class LocalSource implements BackupSource {
   }
 
   record(isExternal: boolean): Promise<void> {
-    return this.exchange([{ type: 'backupStored', isExternal }], () => true);
+    return this.exchange({ type: 'backupStored', isExternal }, () => true);
   }
 
-  /** Sends `requests` on a new connection. `onReply` must return true for the last reply. */
+  /** Sends `request` on a new connection. `onReply` must return true for the last reply. */
   private exchange(
-    requests: readonly (BackupRequest | PingMessage)[],
-    onReply: (reply: BackupReply | 'pong') => boolean,
+    request: BackupRequest,
+    onReply: (reply: BackupReply) => boolean,
   ): Promise<void> {
     try {
       this.address ??= localAddress(this.dataDir, SERVER_SOCKET);
@@ -67,7 +58,7 @@ export class LocalSource implements BackupSource {
     const socket = net.connect(this.address);
     return new Promise<void>((resolve, reject) => {
       const link = new LocalLink(socket, (fields) => {
-        const reply = fields.get('type') === 'pong' ? 'pong' : decodeBackupReply(fields);
+        const reply = decodeBackupReply(fields);
         try {
           if (reply !== null && onReply(reply)) resolve();
         } catch (error) {
@@ -78,7 +69,7 @@ export class LocalSource implements BackupSource {
       socket.setTimeout(IDLE_TIMEOUT_MS, () => socket.destroy(new Error('it does not respond')));
       socket.on('error', (error) => reject(this.toCommandError(error)));
       socket.on('close', () => reject(this.toCommandError(new Error('it closed the connection'))));
-      for (const request of requests) link.send(request);
+      link.send(request);
     }).finally(() => socket.destroy());
   }
 

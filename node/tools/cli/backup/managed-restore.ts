@@ -12,7 +12,6 @@ import { skipEpochs } from '../../../core/zab/leader/epoch-choice.ts';
 import { findServer } from '../../../core/zab/membership/configuration.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { BackupSummary } from '../../../storage/apache/backup-file.ts';
-import { lockOwner } from '../../../storage/log/lock/lock-file.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { readFormerData } from '../../../storage/offline/former-data.ts';
 import { unlessUnreadable } from '../../../storage/offline/picket-data.ts';
@@ -30,7 +29,7 @@ import {
   whileLocked,
 } from '../../management/board/managed-server.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { print, warn } from '../../management/command/report.ts';
+import { print } from '../../management/command/report.ts';
 import { boardAccessOf } from '../../management/connection/board-access.ts';
 import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import {
@@ -171,14 +170,8 @@ export class ManagedRestore {
     const [rival] = findRivals(responses, this.ownIds);
     const isServing = survivors.some((it) => it.sid === this.config.sid && it.hasLeader);
     const mayHaveBegun = !(isServing || rival?.hasLeader) || refusingSids.length > 0;
-    // The ids of 0.5.0 have no check digits, so a stopped server may wait for any id.
-    const isStopped = lockOwner(this.config.dataDir) === undefined;
     if (mayHaveBegun && hasCheckDigits(id)) return;
-    if (mayHaveBegun && isStopped) return warn(`the id ${id} is mistyped, unless 0.5.0 printed it`);
-    const ifNone = mayHaveBegun
-      ? 'The id is mistyped: paste the printed command. If Picket 0.5.0 printed it, first stop ' +
-        'this server'
-      : REPEAT_SOURCE;
+    const ifNone = mayHaveBegun ? 'The id is mistyped: paste the printed command' : REPEAT_SOURCE;
     const remedy = rival ? this.advice.describeRival(rival) : ifNone;
     throw new CommandError(
       `no board has begun a restore with the id ${id}`,

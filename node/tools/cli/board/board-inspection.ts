@@ -53,8 +53,6 @@ export type BoardLimit = Pick<
 export interface BoardFinding extends Omit<Finding, 'sinceMs' | 'endsInMs'> {
   /** Whether the server reads this signal itself. If not, only a host agent can report it. */
   readonly isActedOn: boolean;
-  /** A released field of `picket board --json`. */
-  readonly holdsSnapshots: false;
 }
 
 export interface InspectionOptions {
@@ -95,7 +93,7 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
     isReadOnly: isDiskReadOnly,
     signals: Object.fromEntries(readings),
     findings: findings.map(({ sinceMs: _now, ...finding }) => {
-      return { ...finding, holdsSnapshots: false, isActedOn: monitoredSignals.has(finding.signal) };
+      return { ...finding, isActedOn: monitoredSignals.has(finding.signal) };
     }),
     lastFaults,
     limits: policy.rows.map(({ signal, limit, limitText, origin, action, asksFirst }) => {

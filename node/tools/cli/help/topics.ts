@@ -6,9 +6,9 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { anchorOf, listPages, readSections, type Section } from './manual.ts';
 
 /**
- * Returns a page, or a section with its subsections. Also accepts what 0.7.0 and earlier print,
- * such as `docs/operate/recovery.md, "Replacing a disk"`, and punctuation that was copied with a
- * topic. `commands` are only suggested. Throws CommandError.
+ * Returns a page, or a section with its subsections. Also accepts a page's path, as in the runbook
+ * URL of an alert, and punctuation that was copied with a topic. `commands` are only suggested.
+ * Throws CommandError.
  */
 export function findTopic(words: readonly string[], commands: readonly string[]): Section[] {
   const [, typed = '', heading = ''] = /^([^#\s]*)#?(.*)$/s.exec(words.join(' ').trim()) ?? [];

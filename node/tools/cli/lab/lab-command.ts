@@ -112,7 +112,7 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
     // Check --other before the first run, so that a bad path fails early. Do it before installing
     // the signal handlers too, or Ctrl-C would have to wait for npm to finish.
     if (options.other !== undefined && selected.some((it) => usesOtherVersion(it.scenario.layout)))
-      await checkOtherVersion(options.other, (line) => printLines(progressStream(options), line));
+      await checkOtherVersion(options.other);
     input.handleSignals();
     const outcomes: RunRecord['outcome'][] = [];
     const rows: string[][] = [];

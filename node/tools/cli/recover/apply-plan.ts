@@ -143,8 +143,8 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
       },
       { begin: () => undefined, apply: () => undefined },
     );
-    // Write the new ensemble id before the journal records. An older release ignores the plan file
-    // and could start after an interruption; it must not vote under the old id.
+    // Write the new ensemble id before the journal records, so that they never exist under the old
+    // id, even after an interruption.
     const journalId =
       knownJournalId ?? writeJournalId(disk, config, randomBytes(16).toString('hex'));
     const ensemble = formatEnsembleFile(ensembleOf(plan), journalId, origin);

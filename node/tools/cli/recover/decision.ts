@@ -254,8 +254,8 @@ function refuseIfIncomparable(
   const [opaqueServer] = opaque;
   if (opaqueServer !== undefined) {
     const remedy =
-      'Pass its client port with --server. If it runs ZooKeeper or Picket before 0.3.0, ' +
-      'upgrade it, or switch its board off';
+      'Pass its client port with --server. If it runs ZooKeeper, ' +
+      'migrate it, or switch its board off';
     return refuse(`server ${opaqueServer.sid} is running, but does not report its data`, remedy);
   }
   const identified = survivors.filter(({ ensembleId }) => ensembleId !== null);

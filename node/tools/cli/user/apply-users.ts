@@ -5,22 +5,17 @@ import { SERVER_SOCKET } from '../../../storage/log/layout.ts';
 
 const TIMEOUT_MS = 30_000;
 
-/** `outdated` is a server of version 0.4.0 or earlier. */
-export type Application = 'applied' | 'outdated' | 'unreachable' | { readonly problem: string };
+export type Application = 'applied' | 'unreachable' | { readonly problem: string };
 
 export function applyUsers(dataDir: string): Promise<Application> {
   const socket = net.connect(localAddress(dataDir, SERVER_SOCKET));
   return new Promise<Application>((resolve) => {
-    let isReloading = false;
     const link = new LocalLink(socket, (fields) => {
       const [type, problem] = [fields.get('type'), fields.get('problem')];
-      if (type === 'reloadingUsers') isReloading = true;
-      if (type === 'pong' && !isReloading) resolve('outdated');
       if (type === 'usersReloaded') resolve(problem ? { problem: String(problem) } : 'applied');
     });
     socket.setTimeout(TIMEOUT_MS, () => socket.destroy());
     socket.on('close', () => resolve('unreachable'));
     link.send({ type: 'reloadUsers' });
-    link.send({ type: 'ping', count: 0 });
   }).finally(() => socket.destroy());
 }

@@ -127,10 +127,6 @@ async function apply(board: LocalBoard): Promise<void> {
   const result = await applyUsers(board.config.dataDir);
   if (result === 'applied') return;
   const restart = commandFor(board, 'restart');
-  if (result === 'outdated') {
-    print(`The running server is an older version, so the change applies only after ${restart}.`);
-    return;
-  }
   const problem = 'the change is saved, but the server';
   throw result === 'unreachable'
     ? new CommandError(

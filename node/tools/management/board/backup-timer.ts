@@ -18,10 +18,7 @@ export const DEFAULT_KEEP = 3;
 export const SKIPPED_MARKER = path.join(DEFAULT_DIRECTORY, '.skipped');
 export const ELSEWHERE_REMEDY =
   'mount a USB stick or a share on one board, and run there: sudo picket backup DIRECTORY --daily';
-/**
- * Has nothing that the unit of 0.4.0 would refuse after a rollback. Keep even the comment: every
- * release recognizes the default by this exact text.
- */
+/** Keep even the comment: the default is recognized in existing files by this exact text. */
 export const DEFAULT_SETTINGS = `# The default of picket init and join. See docs/operate/backup.md.
 PICKET_BACKUP_DIR=${DEFAULT_DIRECTORY}
 PICKET_BACKUP_KEEP=${DEFAULT_KEEP}

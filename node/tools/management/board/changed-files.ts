@@ -7,7 +7,7 @@ import { SERVER_SOCKET } from '../../../storage/log/layout.ts';
 
 const TIMEOUT_MS = 3000;
 
-/** Undefined if the server is unreachable, or of version 0.7.0 or earlier. */
+/** Undefined if the server is unreachable. */
 export async function queryChangedFiles(dataDir: string): Promise<StartFile[] | undefined> {
   const address = attempt(() => localAddress(dataDir, SERVER_SOCKET));
   if (address === undefined) return undefined;
@@ -17,12 +17,9 @@ export async function queryChangedFiles(dataDir: string): Promise<StartFile[] | 
       const [type, files] = [fields.get('type'), fields.get('files')];
       if (type === 'changedFiles' && Array.isArray(files))
         resolve(START_FILES.filter((it) => files.includes(it)));
-      // An older server answers only the ping.
-      if (type === 'pong') resolve(undefined);
     });
     socket.setTimeout(TIMEOUT_MS, () => socket.destroy());
     socket.on('close', () => resolve(undefined));
     link.send({ type: 'listChangedFiles' });
-    link.send({ type: 'ping', count: 0 });
   }).finally(() => socket.destroy());
 }

@@ -1,9 +1,6 @@
 /**
  * Checks the ports as a server start would. A duplicate port number is an error in the file. A port
  * in use or a missing address depends on the state of this machine, so it is only a warning.
- *
- * Do not reword the warnings that have a `code` field, because the playbooks and zkServer.sh of
- * earlier releases match their text.
  */
 import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -25,8 +25,8 @@ export function isReadable(file: string): boolean {
 }
 
 /**
- * The logins with which root manages this board's ensemble. Where logins are required, a 0.4.0
- * server or one without a cluster key refuses the super user alone, so SASL users are the fallback.
+ * The logins with which root manages this board's ensemble. Where logins are required, a server
+ * without a cluster key refuses the super user alone, so SASL users are the fallback.
  */
 export function readRootLogins({ file, sasl }: BoardAccess, warn: (text: string) => void): Logins {
   const loginFile = secretFileOf(file, 'super-login');

@@ -15,8 +15,6 @@ const RETRY_MS = 1000;
 const ON_RETRIES = 5;
 /** A host agent switches one board at a time and stays busy until that board has started. */
 const BUSY_MS_MAX = POWER_TIMEOUTS.startMsMax + POWER_TIMEOUTS.detectionMsMax;
-/** Older host agents do not set `isBusy`, so their refusal is recognized by its text. */
-const BUSY_TEXT = /Try again (after that|when that is done)/;
 
 export type Launch = (command: Command) => ChildProcess;
 
@@ -45,7 +43,7 @@ export async function runPicketPower(
     const { isOk, stdout, stderr } = await waitForExit(child);
     const json = tryParseJson(stdout);
     const problem = isOk ? undefined : textOf(fieldOf(json, 'text'), Infinity) || stderr.trim();
-    const isBusy = fieldOf(json, 'isBusy') === true || BUSY_TEXT.test(problem ?? '');
+    const isBusy = fieldOf(json, 'isBusy') === true;
     if (!isBusy) retriesLeft -= 1;
     const isFinal = isOk || json === undefined || retriesLeft < 0 || performance.now() > deadlineMs;
     if (isFinal) return { problem, switchedMs, json };
