@@ -66,7 +66,7 @@ function isLedBy(board: SimBoard, { ensemble: { leader } }: Stage): boolean {
   return board.isServing && board.peer?.peer.leaderSid === leader?.sid;
 }
 
-/** Makes the server look like an earlier version, which neither announces nor relaxes. */
+/** Makes the server look like ZooKeeper, which neither announces nor relaxes. */
 function disguiseAsOlder(stage: Stage, sid: number): void {
   for (const { peer } of stage.ensemble.boards) {
     const zab = peer?.peer ?? assert.fail();

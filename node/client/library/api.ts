@@ -115,8 +115,8 @@ export interface ConnectOptions extends CallOptions {
   /** Also connect to the members in /zookeeper/config after a reconfiguration. Default: true. */
   readonly learnServers?: boolean | undefined;
   /**
-   * For ensembles with ZooKeeper or Picket up to 0.5.0: leave a silent server early even while a
-   * write is unanswered. That write then fails with the outcome `unknown`.
+   * For ensembles with ZooKeeper servers: leave a silent server early even while a write is
+   * unanswered. That write then fails with the outcome `unknown`.
    */
   readonly failoverDuringWrites?: boolean | undefined;
   /** Must not exceed the servers' `jute.maxbuffer`. Default: 1,048,575, as on a server. */

@@ -44,7 +44,7 @@ export function parseSrvr(text: string): SrvrResponse {
   };
 }
 
-/** Parses the version string of `srvr` and `brds`, such as `3.9.5-picket-0.3.0, built on …`. */
+/** Parses the version string of `srvr` and `brds`, such as `3.9.5-picket-X.Y.Z, built on …`. */
 export function parseSoftware(text: string): Software | undefined {
   const [, zookeeper, picket] = /^([\w.]{1,16})(?:-picket-([\w.-]+))?/.exec(text) ?? [];
   if (picket !== undefined) return { product: 'Picket', version: picket };

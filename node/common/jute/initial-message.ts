@@ -40,9 +40,9 @@ export function encodeInitialMessage(sid: number, address: string): Buffer {
 }
 
 /**
- * Asks a server for its incarnation id, which is chosen at random on each start. ZooKeeper and
- * earlier Picket versions treat the sender as an observer without an id or address, so the probe
- * does not replace any of their existing election connections.
+ * Asks a server for its incarnation id, which is chosen at random on each start. ZooKeeper treats
+ * the sender as an observer without an id or address, so the probe does not replace any of their
+ * existing election connections.
  */
 export function encodeProbe(kind: keyof typeof PROBE_HOSTS = 'incarnation'): Buffer {
   const message = encodeInitialMessage(0, `${PROBE_HOSTS[kind]}:0`);

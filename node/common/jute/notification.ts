@@ -5,7 +5,7 @@
  *   int state · long leader · long zxid · long electionEpoch         28 bytes: before 3.4
  *   long peerEpoch · 4 bytes                                         40 bytes: before 3.4.6
  *   long peerEpoch · int version · int length · config               44 + n bytes: today
- *   the same with version 3 · CBOR trailer                           Picket since 0.3.0
+ *   the same with version 3 · CBOR trailer                           Picket
  */
 import { type Notification, PeerState } from '../../core/zab/election/vote.ts';
 import { epochOf } from '../../core/zxid.ts';
@@ -26,7 +26,7 @@ const BODY_BYTES_OLD = 40;
 const BODY_BYTES_MIN = 44;
 /** In this version, config is the last field. */
 const VERSION = 2;
-/** In this version, ZooKeeper and earlier Picket releases ignore the bytes after config. */
+/** In this version, ZooKeeper ignores the bytes after config. */
 const VERSION_WITH_TRAILER = 3;
 
 /** The body of a notification; `notification.version` is ignored. */

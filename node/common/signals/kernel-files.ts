@@ -1,8 +1,8 @@
 /**
  * Reads sysfs and procfs. Devices are found by type or name, because their numbers vary.
  *
- * The lab, also that of an earlier release, simulates sensors by redirecting `fs.openSync` and
- * `fs.promises.readdir`, so open and list with these calls.
+ * The lab simulates sensors by redirecting `fs.openSync` and `fs.promises.readdir`, so open and
+ * list with these calls.
  */
 import fs from 'node:fs';
 import path from 'node:path';

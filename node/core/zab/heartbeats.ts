@@ -1,8 +1,8 @@
 /**
  * The timeouts between peers, which outlast elections. This file collects the evidence for
  * adaptive-timeout.ts, and tracks which peers start sending heartbeats right after an election. A
- * vote carries its sender's heartbeat interval. ZooKeeper servers and earlier Picket versions send
- * no interval, so their timeout is initLimit.
+ * vote carries its sender's heartbeat interval. ZooKeeper servers send no interval, so their
+ * timeout is initLimit.
  */
 import { AdaptiveTimeout, type RaisedTimeout } from './adaptive-timeout.ts';
 import type { Notification } from './election/vote.ts';

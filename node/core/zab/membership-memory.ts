@@ -14,9 +14,9 @@
  * of O includes one of those peers, so the new leader also needs a majority of N. Any two
  * majorities of N share a member, so that leader sees every transaction committed under N.
  *
- * ZooKeeper servers and earlier Picket versions neither remember nor report lists: they count
- * toward majorities but provide no protection. A new board remembers nothing either, but a server
- * without data may not vote (see amnesia.ts).
+ * ZooKeeper servers neither remember nor report lists: they count toward majorities but provide no
+ * protection. A new board remembers nothing either, but a server without data may not vote (see
+ * amnesia.ts).
  *
  * After a dynamic reconfiguration, zoo.cfg no longer decides who votes, and remembered lists are
  * ignored, because their servers may be gone for good. This is safe, because the reconfiguration

@@ -2,8 +2,8 @@
  * Keeps observers cheap. A new leader announces itself to each observer on the election port, so an
  * observer need not detect the loss of its leader, or poll during the election. It is then
  * *relaxed*: it serves through a silence of up to syncLimit, and if it can never vote, it is pinged
- * only twice per tick. ZooKeeper and earlier Picket versions announce nothing, so the leader
- * relaxes its observers only while none of those is a connected voter.
+ * only twice per tick. ZooKeeper servers announce nothing, so the leader relaxes its observers only
+ * while none of those is a connected voter.
  *
  * Safety depends on none of this. Sessions are guarded by confirmations, not by these timeouts.
  */

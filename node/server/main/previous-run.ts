@@ -1,8 +1,8 @@
 /**
  * Infers how the previous run of a server ended, from what it left behind. A server cannot record a
  * power cut or a kill, and records a halt only in memory that a reboot clears. It removes its crash
- * marker only in a clean shutdown, and the kernel's boot id in that file distinguishes a reboot from
- * a crash.
+ * marker only in a clean shutdown, and the kernel's boot id in that file distinguishes a reboot
+ * from a crash.
  */
 import fs from 'node:fs';
 import os from 'node:os';

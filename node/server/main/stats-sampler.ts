@@ -77,7 +77,7 @@ export class StatsSampler {
     const { boards, peer } = this.runtime;
     const views = boards.view().boards;
     const servers = new Map<number, ServerSample>(boards.serverStats());
-    // Include servers without statistics: older Picket versions report only a temperature.
+    // A server that does not serve has no statistics, but may have a temperature.
     for (const { sid, celsius } of views) {
       if (celsius !== null) servers.set(sid, { ...servers.get(sid), celsius });
     }

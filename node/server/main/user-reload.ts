@@ -52,9 +52,10 @@ export class UserReload {
     return watchFiles(files, systemClock, () => void this.reload(), POLL_MS);
   }
 
-  /** Serves `picket user`. The immediate first reply shows that the server is new enough. */
+  /** Serves `picket user`. */
   async handle(message: Fields, link: LocalLink): Promise<void> {
     if (message.get('type') !== 'reloadUsers') return;
+    // Without this reply, the command of 0.8.0 reports that the change needs a restart.
     link.send({ type: 'reloadingUsers' });
     link.send({ type: 'usersReloaded', problem: await this.reload() });
   }

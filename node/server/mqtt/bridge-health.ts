@@ -17,8 +17,7 @@ const LEADER_NOT_PUBLISHING =
   'the leader is not publishing: it is an Apache ZooKeeper server, has different picket.mqtt ' +
   'settings, or cannot reach the broker';
 const LEADER_IGNORES_ACLS =
-  'the leader publishes data that ACLs protect: it runs a version before 0.3.0, or has ' +
-  'picket.mqtt.publish=all';
+  'the leader publishes data that ACLs protect: it has picket.mqtt.publish=all';
 
 interface BridgeState {
   readonly isConnected: boolean;

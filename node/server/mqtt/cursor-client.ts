@@ -86,8 +86,7 @@ export class CursorClient {
       if (!(await this.waitUntil(() => !isAssigned(), cursorWaitMs))) return;
     }
     throw new BrokerError(
-      `${this.topic} at ${this.url} did not keep the new owner; give this user write access, ` +
-        'and stop any 0.1.0 ensemble that publishes there',
+      `${this.topic} at ${this.url} did not keep the new owner; give this user write access`,
     );
   }
 

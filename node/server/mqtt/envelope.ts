@@ -22,11 +22,11 @@ export interface Cursor {
   /** The epoch of the leader that wrote the cursor. */
   readonly epoch: number;
   readonly sid: number;
-  /** The bridge id of the ensemble that owns the topic. Version 0.1.0 did not write one. */
+  /** The bridge id of the ensemble that owns the topic. Absent in a cursor that 0.1.0 retained. */
   readonly ensemble?: string | undefined;
-  /** The leader omits private data. Versions before 0.3.0 published all data. */
+  /** The leader omits private data. A cursor retained before 0.3.0 lacks this, and `chain`. */
   readonly appliesAcls?: boolean;
-  /** The chain link (see event-chain.ts) for the first event after `zxid`. Absent before 0.3.0. */
+  /** The chain link (see event-chain.ts) for the first event after `zxid`. */
   readonly chain?: ChainLink | undefined;
   /** The fingerprint of the leader's `PathFilter`. */
   readonly filter?: string | undefined;
@@ -46,9 +46,9 @@ export interface PeerState {
   readonly sid: number;
   /** Why the server exited. A last will has no reason. */
   readonly reason?: string | undefined;
-  /** Absent while offline, and in versions before 0.3.0. */
+  /** Absent while offline, and in a state retained before 0.3.0. */
   readonly health?: string | undefined;
-  /** What needs an operator; absent if nothing does, while offline, and up to version 0.7.0. */
+  /** What needs an operator; absent if nothing does, and while offline. */
   readonly findings?: readonly FindingSummary[] | undefined;
   /** Home Assistant discovery is enabled on this server. */
   readonly homeAssistant?: true | undefined;

@@ -51,7 +51,7 @@ export interface BridgeLimits {
    * grows up to this value.
    */
   readonly rejectedBackoffMaxMs: number;
-  /** How long another server or ensemble may take to reconnect. Version 0.3.0 can take 30 s. */
+  /** How long another server or ensemble may take to reconnect. */
   readonly reconnectGraceMs: number;
   /** A connection that lasts this long resets the backoff. */
   readonly stableAfterMs: number;

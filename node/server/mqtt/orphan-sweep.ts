@@ -228,7 +228,7 @@ export class OrphanSweep {
 
   private *sweepAll({ hasValues, subtrees }: SweepScope): Plan {
     yield* this.sweepState(subtrees);
-    // Find value topics without a state topic. A version 0.2.0 leader leaves them after a delete.
+    // Find value topics without a state topic. A leader of 0.2.0 may have left some.
     if (hasValues) yield* this.list(valueFilter(this.options.base));
   }
 

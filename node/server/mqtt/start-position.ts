@@ -113,10 +113,7 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
     return 'the previous leader used a different path filter';
   // A deposed leader may have overwritten the cursor that announced this leader's resync.
   if (cursor.isResyncing || memory.sent?.isResyncing) return 'the previous resync did not finish';
-  // A Picket 0.2.0 leader neither updates nor clears the value topics, and its cursor has no
-  // `chain` or `hasValues`. For such a cursor, use `hasValues` of the last cursor with a chain.
-  const hasValues = cursor.hasValues || (!cursor.chain && memory.received?.hasValues);
-  if (publishesValues ? !cursor.hasValues : hasValues) return 'picket.mqtt.values was changed';
+  if (publishesValues !== (cursor.hasValues ?? false)) return 'picket.mqtt.values was changed';
   return undefined;
 }
 

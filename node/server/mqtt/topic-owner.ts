@@ -78,8 +78,7 @@ export class TopicOwner {
       // The broker lost its retained messages. Give the owner time to reconnect.
       this.wait(limits.reconnectGraceMs, () => this.reclaim());
     }
-    // Otherwise the cursor has no id because the owner's leader runs an older version. Do not
-    // reclaim the topic.
+    // Otherwise the cursor names no owner, which does not show that the owner has let go.
   }
 
   private onCursor(cursor: Cursor | undefined): void {

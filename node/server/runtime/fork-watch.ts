@@ -15,7 +15,6 @@
 
 import { helpCommand } from '../../common/formats/command-text.ts';
 import type { EnsembleReport, Succession } from '../../common/jute/ensemble-report.ts';
-import { isServingRole } from '../../core/boards/board-report.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import { findServer, isReconfiguration } from '../../core/zab/membership/configuration.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
@@ -239,7 +238,7 @@ export class ForkWatch {
 
   private recordSighting(report: EnsembleReport): void {
     const { clock } = this.options;
-    const { from, configuration, stored } = report;
+    const { from, configuration } = report;
     const earlier = this.sightings.get(from);
     if (!this.servesApart(report)) {
       // A member that has taken over the id of an old copy must not hide it.
@@ -247,22 +246,17 @@ export class ForkWatch {
       return;
     }
     const atMs = clock.nowMs();
-    const pair = `${this.lineage.own} ${configuration?.fingerprints.at(-1) ?? stored?.version}`;
+    const pair = `${this.lineage.own} ${configuration?.fingerprints.at(-1)}`;
     const isContinued = earlier?.pair === pair && atMs - earlier.atMs < SIGHTING_TTL_MS;
     this.sightings.set(from, { report, pair, sinceMs: isContinued ? earlier.sinceMs : atMs, atMs });
   }
 
   private servesApart(report: EnsembleReport): boolean {
-    const { zab, boards } = this.options;
-    const { from, configuration, stored, listsReceiver } = report;
-    if (!report.isServing || !zab.isServing || configuration?.leader === zab.leaderSid)
-      return false;
-    if (configuration !== undefined) return configuration.fingerprints.at(-1) !== this.lineage.own;
-    // Version 0.4.0 reports neither its leader nor a fingerprint.
-    const { role = null } = boards.view().boards.find(({ sid }) => sid === from) ?? {};
-    const version = zab.configurations?.committed.configVersion ?? 0;
-    if (isServingRole(role) || !isReconfiguration(version)) return false;
-    return !listsReceiver || stored?.version !== version;
+    const { zab } = this.options;
+    const { isServing, configuration } = report;
+    if (!isServing || !zab.isServing || configuration === undefined) return false;
+    if (configuration.leader === zab.leaderSid) return false;
+    return configuration.fingerprints.at(-1) !== this.lineage.own;
   }
 
   private tell(sid: number, succession: Succession): void {

@@ -5,7 +5,7 @@
  * The learner sends a short HMAC of its incarnation (the random id of this run of the process), and
  * the leader responds only with whether it matches. Connecting to a server therefore reveals
  * nothing derived from the key, and the short HMAC reveals less to an eavesdropper than a dying
- * gasp does. ZooKeeper servers and earlier Picket versions neither send nor read these fields.
+ * gasp does. ZooKeeper servers neither send nor read these fields.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { acceptedKeys, type ClusterKey } from '../../core/boards/key-forms.ts';

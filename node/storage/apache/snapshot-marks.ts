@@ -14,7 +14,7 @@ const ENSEMBLE_SCHEME = 'picket-ensemble';
 
 /**
  * A backup stores its ensemble id in the first entry of its ACL table. No znode refers to that
- * entry, so ZooKeeper and older Picket versions discard it. The file's checksum covers it.
+ * entry, so ZooKeeper discards it. The file's checksum covers it.
  */
 export function ensembleMark(ensembleId: string | null): AclList {
   return [{ perms: 0, id: { scheme: ENSEMBLE_SCHEME, id: ensembleId ?? '' } }];

@@ -1,7 +1,7 @@
 /**
  * While a repair replaces the journal, the start marker (journal/high-water-mark.ts) names a
- * segment that no journal can reach. Every reader then rejects the partial data, including earlier
- * versions. Creating the new journal overwrites the marker.
+ * segment that no journal can reach. Every reader then rejects the partial data. Creating the new
+ * journal overwrites the marker.
  */
 import type { Disk } from './disk.ts';
 import { writeStartMarker } from './journal/high-water-mark.ts';

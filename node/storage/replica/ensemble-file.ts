@@ -1,6 +1,5 @@
 /**
- * The `ensemble` file in dataDir stores this server's ensemble id (core/zab/identity.ts). It is not
- * a journal record, because earlier versions would discard an unknown record as a torn tail.
+ * The `ensemble` file in dataDir stores this server's ensemble id (core/zab/identity.ts).
  *
  * The ensemble id is valid for only one journal. Each journal has a random journal id, stored as an
  * empty marker file `ID.id` in its directory, and the `ensemble` file repeats that id. Removing,

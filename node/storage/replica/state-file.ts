@@ -27,7 +27,7 @@ export function parseStateLines(bytes: Uint8Array): string[] {
   return stored === undefined || stored === checksumLineOf(lines) ? lines : [];
 }
 
-/** The checksum is a comment, which earlier versions ignore. It comes first, to survive a cut. */
+/** The checksum is a comment. It comes first, to survive a cut. */
 export function formatStateFile(comment: string, lines: readonly string[]): string {
   return [comment, checksumLineOf(lines), ...lines, ''].join('\n');
 }

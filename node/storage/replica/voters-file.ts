@@ -1,8 +1,8 @@
 /**
  * The `voters` file in dataDir stores the last known voter lists across restarts (see
  * core/zab/membership-memory.ts). The lists are kept out of the journal and snapshots, so that
- * the data files stay readable by earlier versions and can be copied to seed another ensemble. The
- * `voters` file has one list per line; lines that start with # are comments.
+ * the data files can be copied to seed another ensemble. The `voters` file has one list per line;
+ * lines that start with # are comments.
  */
 import path from 'node:path';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';

@@ -1,7 +1,7 @@
 /**
- * A subscriber that follows the rule of 0.3.0 gets each change at most once and in order, and is
- * told of every gap and no other. The broker's messages are replayed to several subscribers: some
- * join late, lose bursts of messages, or get the cursor before the events that it names.
+ * A subscriber that follows the rule for detecting gaps gets each change at most once and in order,
+ * and is told of every gap and no other. The broker's messages are replayed to several subscribers:
+ * some join late, lose bursts of messages, or get the cursor before the events that it names.
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { PathFilter } from '../../../node/server/mqtt/path-filter.ts';

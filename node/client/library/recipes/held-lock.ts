@@ -99,7 +99,7 @@ export class HeldLock implements Lock {
 
   /** Call when it is this contender's turn. Resolves to false if its znode is already lost. */
   async grant(deadline: Deadline): Promise<boolean> {
-    // ZooKeeper, and Picket up to 0.7.0, give this number to any number of contenders.
+    // ZooKeeper gives this number to any number of contenders.
     if (this.path.endsWith(`${SEQUENCE_END}`)) throw badArguments(SEQUENCE_REFUSAL, this.path);
     const { session } = this.#znode;
     const { lease } = session;

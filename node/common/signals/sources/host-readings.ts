@@ -18,7 +18,7 @@ export interface AgentReading {
   readonly text: string;
 }
 
-/** The pseudo-signal for a UPS alarm. Its value is `UpsAlarm.count`. Earlier versions ignore it. */
+/** The pseudo-signal for a UPS alarm. Its value is `UpsAlarm.count`. */
 const ALARM = 'upsAlarm';
 
 const EXPIRED = unknown('the host agent has stopped reporting it');

@@ -3,9 +3,9 @@
  * elect.
  *
  * A server is foreign if its id is settled (see identity.ts) and differs from ours. Foreign servers
- * are ignored. A server without the id (ZooKeeper, an earlier Picket version, or imported data) may
- * or may not be a member. It may be elected only if the voters that share the id are not a quorum,
- * because such a quorum holds every committed write and can elect one of its own members instead.
+ * are ignored. A server without the id (ZooKeeper, or one whose data has none yet) may or may not
+ * be a member. It may be elected only if the voters that share the id are not a quorum, because
+ * such a quorum holds every committed write and can elect one of its own members instead.
  *
  * Freshly restored servers prefer each other in the same way. If they are a quorum, no id has been
  * settled since the restore, so a server with one was left out, even if it began with this backup.

@@ -2,11 +2,10 @@
  * Suspends the candidacy of a server that wins elections but whose quorum port cannot be dialed.
  * Votes travel on another connection, which it may have opened itself, so it would win forever.
  *
- * Each side decides from what it observes, because the other may be ZooKeeper or an earlier
- * version: a learner stops voting for a leader that never responded, and a leader stops being a
- * candidate if no quorum connected. Every suspension expires, since the server may have been
- * repaired, and may be the only one with the complete history. Safety is not affected: discovery
- * still compares histories.
+ * Each side decides from what it observes, because the other may be ZooKeeper: a learner stops
+ * voting for a leader that never responded, and a leader stops being a candidate if no quorum
+ * connected. Every suspension expires, since the server may have been repaired, and may be the only
+ * one with the complete history. Safety is not affected: discovery still compares histories.
  */
 import type { ZabContext } from '../context.ts';
 

@@ -5,10 +5,10 @@
  * a new id if there is none. The id is settled (final) once a quorum has stored it. Any two quorums
  * overlap, so every later leader proposes the same id.
  * These quorums exclude voters that have lost their data (amnesia.ts). They also exclude ZooKeeper
- * servers and earlier Picket versions, because a downgraded server may have an id that it cannot
- * report. An ensemble serves without an id until a quorum of eligible voters is online.
- * A learner receives the id before its synchronization and stores it before it joins the epoch. The
- * id therefore stays with the history through disk replacements and membership changes.
+ * servers, because one that has replaced a Picket server may have an id that it cannot report. An
+ * ensemble serves without an id until a quorum of eligible voters is online. A learner receives the
+ * id before its synchronization and stores it before it joins the epoch. The id therefore stays
+ * with the history through disk replacements and membership changes.
  */
 import type { ZabContext } from '../context.ts';
 import { areForeign, type EnsembleId, isFreshRestore, withPreviousIds } from '../identity.ts';

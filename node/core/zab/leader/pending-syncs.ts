@@ -5,10 +5,9 @@
  * anything before the sync arrived.
  *
  * A voter confirms by answering a ping that was sent after the sync arrived. Counting answers would
- * not show which ping is answered, because ZooKeeper and Picket 0.2.0 ignore pings while they
- * synchronize. But every learner echoes the zxid of a ping, and uses it for nothing else. The
- * leader therefore uses that field for a round number, (epoch, n). The first ping after a new sync
- * increments n.
+ * not show which ping is answered, because ZooKeeper servers ignore pings while they synchronize.
+ * But every learner echoes the zxid of a ping, and uses it for nothing else. The leader therefore
+ * uses that field for a round number, (epoch, n). The first ping after a new sync increments n.
  *
  * Apart from heartbeats, a voter has one ping in flight at most. The syncs that arrive meanwhile
  * share the next round.

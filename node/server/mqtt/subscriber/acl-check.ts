@@ -37,7 +37,7 @@ export class AclCheck {
     return this.page !== undefined;
   }
 
-  /** The leader had reached `zxid` when it sent `aclZxid`. A 0.4.0 leader sends none. */
+  /** The leader had reached `zxid` when it sent `aclZxid`. */
   onAnnounced(aclZxid: unknown, zxid: Zxid): void {
     const last = parseZxid(aclZxid);
     if (last === undefined) return;

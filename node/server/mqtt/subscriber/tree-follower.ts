@@ -288,7 +288,7 @@ export class TreeFollower {
     this.proceed(request.op === 'events');
   }
 
-  /** The leader has changed. Its next page of events shows whether it can answer a new check. */
+  /** The leader has changed. Its next page of events shows whether a new check is needed. */
   private restartAclCheck(checkedTo = this.acls.checkedTo): void {
     this.acls = new AclCheck(checkedTo);
     this.mayBeBehind = true;
@@ -296,7 +296,7 @@ export class TreeFollower {
   }
 
   private onError({ error, message }: JsonObject, request: Request): void {
-    if (request.op === 'state' && !this.load && (error === 'expired' || error === 'invalid')) {
+    if (request.op === 'state' && !this.load && error === 'expired') {
       this.restartAclCheck();
       this.proceed();
     } else if (error === 'tooOld' && request.from !== this.reached) {

@@ -15,7 +15,7 @@ import { formatAddress, type NetAddress } from '../sockets.ts';
 
 /**
  * What the probe found at the configured address: the sender of the vote (`genuine`), another
- * process (`duplicate`), a frozen or older server (`unresponsive`), or nothing (`unreachable`).
+ * process (`duplicate`), a frozen server or ZooKeeper (`unresponsive`), or nothing (`unreachable`).
  */
 export type IdentityVerdict = 'genuine' | 'duplicate' | 'unresponsive' | 'unreachable';
 
@@ -23,10 +23,7 @@ export interface Claim {
   readonly sid: number;
   /** The connection's source address, with the listening port that the sender advertises. */
   readonly from: string;
-  /**
-   * The sender's incarnation (the random id of its process). ZooKeeper servers and earlier Picket
-   * versions send none.
-   */
+  /** The sender's incarnation (the random id of its process). ZooKeeper servers send none. */
   readonly boot: string | undefined;
 }
 

@@ -3,7 +3,7 @@
  * the newest notification is queued, because an older one would carry an outdated vote.
  *
  * Peers whose votes advertise a heartbeat interval also exchange single-byte ping frames. No pings
- * are sent to ZooKeeper servers or earlier Picket versions, which would reject them.
+ * are sent to ZooKeeper servers, which would reject them.
  */
 
 import { encodeLengthPrefixed } from '../../../common/formats/frames.ts';

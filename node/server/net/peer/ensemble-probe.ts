@@ -5,10 +5,9 @@
  *
  *   caller → the probe      callee → its incarnation      caller → report      callee → report
  *
- * Each is one line. ZooKeeper and earlier Picket versions never send a report. With a cluster key,
- * a report has an HMAC that covers both incarnations, so it cannot be replayed to another process.
- * The callee signs only for a caller that has proved the key, so that connecting to a server
- * reveals nothing derived from it.
+ * Each is one line. ZooKeeper never sends a report. With a cluster key, a report has an HMAC that
+ * covers both incarnations, so it cannot be replayed to another process. The callee signs only for
+ * a caller that has proved the key, so that connecting to a server reveals nothing derived from it.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import {

@@ -47,7 +47,7 @@ export class BoardSummaries {
     const learners = new Map(this.known.learners().map((learner) => [learner.sid, learner]));
     for (const { sid, link } of learners.values()) {
       // A new connection means that the server is back, so clear its halt notice. Do not wait for a
-      // health report, because older versions may never send one.
+      // health report, because ZooKeeper never sends one.
       if (this.known.haltNotices.get(sid)?.link !== link) this.known.haltNotices.delete(sid);
     }
     const linkRisks = this.risks.linkRisks();

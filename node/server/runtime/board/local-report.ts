@@ -106,7 +106,7 @@ export class LocalReport {
 
   /**
    * With automatic voters, a voter on volatile storage is degraded, unless no server has a disk.
-   * Its own report says so, so that a leader of version 0.4.0 replaces it too. True on a change.
+   * True on a change.
    */
   checkStorage(): boolean {
     const { config, volatileStorage, voters, zab } = this.options;

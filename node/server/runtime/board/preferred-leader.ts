@@ -114,7 +114,7 @@ export class PreferredLeader {
     if (this.dialRound === null || nowMs - this.dialRound > DIAL_ROUND_MS)
       this.dialRound = Math.ceil(nowMs);
     const round = this.dialRound;
-    // Earlier versions, and servers without the key, report no round.
+    // Servers without the key report no round.
     const isTesting = known
       .learners()
       .some((it) => it.isCounted && (known.latestReport(it.sid)?.dialRound ?? round) !== round);

@@ -45,13 +45,13 @@ export class LeaderSearch {
       );
     }
     if (this.servers.length === 0) return 'no other server is known; list the members in zoo.cfg';
-    // ZooKeeper and earlier versions respond only to the votes with which the core probes.
+    // ZooKeeper responds only to the votes with which the core probes.
     if (own.length === 0 && zab.othersHaveLeader !== true) return NO_LEADER;
     const leader = own.find(({ from, repair }) => from === repair?.leader);
     if (leader === undefined) {
       return (
-        'the leader does not respond to repair requests; check that it runs Picket 0.4.0 or ' +
-        'later, has the same cluster key and is listed in zoo.cfg'
+        'the leader does not respond to repair requests; check that it runs Picket, ' +
+        'has the same cluster key and is listed in zoo.cfg'
       );
     }
     const sid = leader.from;

@@ -6,8 +6,7 @@
  * ever lags behind the journal, so a torn or missing mark causes no error.
  *
  * It is named like the start marker of segment 0 (high-water-mark.ts). Every start and every repair
- * removes all start markers but its own, also in earlier versions. So no mark outlives a change to
- * the journal by a version that does not know it.
+ * removes all start markers but its own, so no mark outlives a change to the journal.
  */
 import path from 'node:path';
 import {

@@ -15,7 +15,7 @@ export interface KeptSnapshot {
   readonly ensembleId: string;
 }
 
-/** Earlier versions ignore folders below `snapshots`. */
+/** Recovery ignores folders below `snapshots`. */
 export function keptDirectoryOf(snapshotDirectory: string): string {
   return path.join(snapshotDirectory, 'history');
 }

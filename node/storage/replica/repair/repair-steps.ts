@@ -39,7 +39,7 @@ export function beginRepair(
   writeRepairRecord(disk, dirs, { number: readRepairCount(disk, dirs) + 1, ...record });
   for (const file of listDamagedFiles(disk, dirs)) disk.removeSync(file);
   syncDirectories(disk, dirs);
-  // An earlier version would not know that the record overrides the marker.
+  // A server that sets its data aside must not found an ensemble.
   removeBootstrapMarker(disk, dirs.dataDir);
   writeRepairFence(disk, snapshotDirectoryOf(dirs), 'moving');
 }

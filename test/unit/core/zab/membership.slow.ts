@@ -20,7 +20,7 @@ class Ensemble extends ZabLab {
   readonly lists: (readonly number[])[];
   readonly log: string[] = [];
   readonly prng: Prng;
-  /** The sid of a server that runs ZooKeeper or an earlier Picket version; -1 for none. */
+  /** The sid of a server that runs ZooKeeper; -1 for none. */
   readonly legacy: number;
   private readonly seed: number;
   private writes = 0;
@@ -45,7 +45,7 @@ class Ensemble extends ZabLab {
     return this.lists.at(-1) ?? [];
   }
 
-  /** An earlier version does not see the voter lists in FOLLOWERINFO. */
+  /** ZooKeeper does not see the voter lists in FOLLOWERINFO. */
   override input(node: LabNode, input: Input): void {
     if (node.sid !== this.legacy || input.type !== 'message') return super.input(node, input);
     if (input.message.type !== 'learnerInfo') return super.input(node, input);
@@ -102,7 +102,7 @@ class Ensemble extends ZabLab {
   }
 
   /**
-   * Replaces a leader that is about to become an observer: an earlier version could not find it.
+   * Replaces a leader that is about to become an observer: ZooKeeper could not find it.
    */
   private replaceLeader(voters: readonly number[], onlineSids: readonly number[]): void {
     const leader = this.leaders[0];
@@ -143,7 +143,7 @@ function injectFaults(ensemble: Ensemble): void {
     const faultKind = prng.below(4);
     if (faultKind === 0) ensemble.crash(sid);
     else if (faultKind === 1) {
-      // An earlier version always gets the current list: with an outdated one, it would be unsafe.
+      // ZooKeeper always gets the current list: with an outdated one, it would be unsafe.
       const list = sid === ensemble.legacy ? ensemble.list : prng.pick(lists);
       const last = Math.max(sid, ...list);
       ensemble.restart(sid, list, prng.oneIn(2) ? last : BOARDS);
@@ -159,7 +159,7 @@ function runScenario(ensemble: Ensemble): void {
   for (let change = 1 + prng.below(4); change > 0; change -= 1) {
     const voters = randomAdjacentList(ensemble, ensemble.list);
     const commonVoters = ensemble.list.filter((sid) => voters.includes(sid));
-    // An earlier version only joins the others if all of them are online.
+    // ZooKeeper only joins the others if all of them are online.
     const canTakeOneOffline =
       ensemble.list.length > 3 && voters.length > 3 && ensemble.legacy === -1;
     const offline = canTakeOneOffline && prng.oneIn(2) ? [prng.pick(commonVoters)] : [];

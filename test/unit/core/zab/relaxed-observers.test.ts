@@ -54,7 +54,7 @@ test('only an observer that never votes gets slow pings', () => {
   assert.deepEqual(relaxed, { 4: [1000], 5: [100] });
 });
 
-test('an older or an unlisted observer is not relaxed, and does not hold back the others', () => {
+test('a ZooKeeper or an unlisted observer is not relaxed, and does not hold back the others', () => {
   const { relaxed } = new Leader().join(4, NEVER_VOTES).join(5, OLDER).join(6, NEVER_VOTES).run();
   assert.deepEqual(relaxed, { 4: [1000] });
 });
@@ -63,7 +63,7 @@ test('a leader without heartbeats relaxes no observer', () => {
   assert.deepEqual(new Leader(0).join(4, NEVER_VOTES).run().relaxed, {});
 });
 
-test('an older voter ends the slow pings, and the wait for one does not count as silence', () => {
+test('a ZooKeeper voter ends the slow pings, and the wait for one does not count as silence', () => {
   const leader = new Leader().join(4, NEVER_VOTES).run(900);
   leader.join(3, OLDER, false).run(300);
   assert.deepEqual([leader.relaxed, leader.isOnline(4)], [{ 4: [1000, 0] }, true]);

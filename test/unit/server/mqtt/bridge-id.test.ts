@@ -16,7 +16,7 @@ for (const isHeld of [false, true]) {
     leader.clock.time.runFor(1);
     assert.ok(treeSource(() => tree).bridgeId());
     const node = tree.get(LEASE_PATH) ?? assert.fail();
-    // The commands of 0.7.0 look only at the parity.
+    // An odd version is a lease of the turn to restart.
     assert.deepEqual([isLeased(node), node.version % 2 === 1], [isHeld, isHeld]);
   });
 }

@@ -15,7 +15,7 @@ function bridgeStateWithLeader(version: string): string | undefined {
   return collectBridges(responses, 2).mqtt?.[0]?.state;
 }
 
-test('a ZooKeeper leader pauses the bridge, and a Picket 0.1.0 leader does not', () => {
+test('a ZooKeeper leader pauses the bridge, and a Picket leader does not', () => {
   assert.equal(bridgeStateWithLeader('3.8.0-2, built on 2023-02-09'), 'paused');
-  assert.equal(bridgeStateWithLeader('3.9.5-picket-0.1.0, built on 2026-01-01'), 'standby');
+  assert.equal(bridgeStateWithLeader('3.9.5-picket-0.8.0, built on 2026-01-01'), 'standby');
 });

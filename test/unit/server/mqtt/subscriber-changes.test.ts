@@ -282,24 +282,4 @@ describe('after a change of an ACL, a running subscriber', () => {
     bench.run(200);
     assert.deepEqual([tree.znodes.get('/a')?.version, tree.znodes.get('/a')?.data], [1, null]);
   });
-
-  test('goes on if a 0.4.0 leader takes over and refuses the request', (t) => {
-    const { bench, client, follow } = start(t);
-    const problems: unknown[] = [];
-    const tree = follow({ onStatus: (it) => problems.push(it) });
-    bench.setPrivate('/a', true);
-    client.alter = (_topic, text) => {
-      if (client.requests.length === 1 || !text.startsWith('{')) return text;
-      const { aclZxid: _, ...fields } = JSON.parse(text);
-      return JSON.stringify(
-        fields.request?.aclAfter ? { id: fields.id, error: 'invalid' } : fields,
-      );
-    };
-    bench.run(100);
-    client.emit('connect');
-    bench.create('/a/1');
-    bench.run(30_000);
-    assert.equal(client.requests.filter((it) => it.includes('aclAfter')).length, 1);
-    assert.deepEqual([tree.znodes.size, problems], [2, []]);
-  });
 });

@@ -67,7 +67,7 @@ test('a report with another key or from another server does not count', async (t
   }
 });
 
-test('an older version, an invalid report and an endless line give no report', async (t) => {
+test('ZooKeeper, an invalid report and an endless line give no report', async (t) => {
   assert.equal(await ask(t, undefined, (it) => it.end('boot2\n')), null);
   for (const text of ['boot2\n\n', 'boot2\noWRmcm9tAg== x\n', 'x'.repeat(5000)])
     assert.equal(await ask(t, undefined, (it) => it.write(text)), null);

@@ -12,7 +12,7 @@ const STORED = `# The servers with a vote when this peer last served.
 1:2:4
 `;
 
-test('the stored form is stable, and version 0.4.0 reads it, skipping comments', () => {
+test('the stored form is stable, and its checksum is a comment', () => {
   assert.equal(formatVotersFile(LISTS), STORED);
   assert.deepEqual(
     STORED.split('\n').filter((line) => !/^(#|$)/.test(line)),

@@ -109,6 +109,6 @@ function explainFailedDial(error: unknown): Refusal {
   }
   return new SuspectedRefusal(
     'TLS with the cluster key is not accepted there; do not set picket.cluster.tls to prefer or ' +
-      'require while any server has it off, or runs Picket 0.2 or ZooKeeper',
+      'require while any server has it off, or runs ZooKeeper',
   );
 }
