@@ -7,9 +7,10 @@ import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { readRepairRecord } from '../../../node/storage/replica/repair/repair-record.ts';
 import { readSuccessor } from '../../../node/storage/replica/superseded-file.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
-import { isBefore, RELEASES_TO_RUN, type Release } from '../../helpers/apache/released.ts';
+import { isBefore, LAST_RELEASE, RELEASES, type Release } from '../../helpers/apache/released.ts';
 import { claimFixtureBoards, loadBoard } from '../../helpers/commands/saved-boards.ts';
 import type { SetupBoard } from '../../helpers/commands/setup-board.ts';
+import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { eventually, killAll, until } from '../../helpers/system/processes.ts';
 
@@ -35,7 +36,8 @@ async function assertMember(board: SetupBoard, id: string, ...znodes: string[]):
   assert.match(await fourLetter(board.clientPort, 'brds'), new RegExp(`"ensembleId":"${id}"`));
 }
 
-for (const release of RELEASES_TO_RUN.filter((it) => !isBefore(it, FIRST_WITH_BOARDS))) {
+const releases = isShortRun ? [LAST_RELEASE] : RELEASES;
+for (const release of releases.filter((it) => !isBefore(it, FIRST_WITH_BOARDS))) {
   describe(`boards of ${release.version}`, () => testBoardsOf(release));
 }
 

@@ -12,9 +12,10 @@ import { readPicketData } from '../../../node/storage/offline/picket-data.ts';
 import { parseStateLines } from '../../../node/storage/replica/state-file.ts';
 import { readVoters } from '../../../node/storage/replica/voters-file.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
-import { isBefore, RELEASES, RELEASES_TO_RUN } from '../../helpers/apache/released.ts';
+import { isBefore, LAST_RELEASE, RELEASES } from '../../helpers/apache/released.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   asSeenByClients,
@@ -28,8 +29,8 @@ import { readEnd } from '../../helpers/storage/journal-end.ts';
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
 const folders = RELEASES.flatMap(({ version }) => {
   const names = fs.readdirSync(path.join(FIXTURES, `released-${version}`));
-  // released-boards.slow.ts covers `boards`.
-  const dataNames = names.filter((name) => name !== 'README.md' && name !== 'boards');
+  // released-boards.slow.ts and released-history.slow.ts cover the other folders.
+  const dataNames = names.filter((name) => !['README.md', 'boards', 'history'].includes(name));
   return dataNames.map((name) => `released-${version}/${name}`);
 });
 
@@ -130,7 +131,7 @@ for (const folder of folders) {
     });
 
     // With `--short`, servers run on only one folder of each earlier release.
-    const isInFull = RELEASES_TO_RUN.some(({ version }) => folder.includes(version));
+    const isInFull = !isShortRun || folder.includes(LAST_RELEASE.version);
     if (!isInFull && !folder.endsWith('/after-kill')) return;
 
     test('a server starts from it, serves all of it and accepts writes', async (context) => {

@@ -1,5 +1,5 @@
 /**
- * Uses a released build, 0.4.0 or later, to write the fixtures of whole boards:
+ * Uses a released build to write the fixtures of whole boards:
  *
  *   node dist/test/integration/packaging/versions/write-boards.js RELEASED_CLONE TARGET
  *

@@ -7,8 +7,8 @@
  * directory, `after-stop` and `after-kill`, each with that server's last state in `expected.json`.
  * The data has every kind of record: a snapshot from a leader, ACLs, containers, TTL znodes, a
  * quota, an ephemeral, a successful and a failed multi, a truncation and several epochs.
- * `standalone` has the same znodes, from a standalone server stopped with SIGTERM. If the release
- * has `picket backup`, each folder also gets `tree.backup`, with the same state.
+ * `standalone` has the same znodes, from a standalone server stopped with SIGTERM. Each folder
+ * also gets `tree.backup`, with the same state.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -159,15 +159,11 @@ async function saveFixture(
   const folder = path.join(target, name);
   fs.rmSync(folder, { recursive: true, force: true });
   fs.mkdirSync(folder, { recursive: true });
-  if (fs.existsSync(path.join(clone, 'dist/node/cli/backup-command.js'))) {
-    const flags = ['--config', path.join(dir, 'zoo.cfg'), '--allow-same-disk'];
-    await run(process.execPath, [main, 'backup', path.join(folder, 'tree.backup'), ...flags]);
-  }
+  const flags = ['--config', path.join(dir, 'zoo.cfg'), '--allow-same-disk'];
+  await run(process.execPath, [main, 'backup', path.join(folder, 'tree.backup'), ...flags]);
   await servers.kill(SID, signal);
   // Clients cannot see container and TTL markers, so read them with the release's tools.
-  // Releases before 0.7.0 have no folder `storage`.
-  const storage = fs.existsSync(path.join(clone, 'node/storage')) ? 'node/storage' : 'node';
-  const tools = pathToFileURL(path.join(clone, 'dist', storage, 'offline/picket-data.js'));
+  const tools = pathToFileURL(path.join(clone, 'dist/node/storage/offline/picket-data.js'));
   const { readPicketData }: typeof import('../../../../node/storage/offline/picket-data.ts') =
     await import(tools.href);
   const content = extractContent(readPicketData({ dataDir, dataLogDir: dataDir }).tree);
