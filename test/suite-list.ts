@@ -98,7 +98,7 @@ export const SUITES = {
     minutes: 15,
   },
   restart: {
-    about: '`picket restart` from 0.4.0, with a paused command, and without a quorum',
+    about: '`picket restart` from the last release, with a paused command, and without a quorum',
     steps: ['--long cli/restart'],
   },
   'home-network': {
@@ -157,7 +157,7 @@ export const SUITES = {
     minutes: 10,
   },
   'old-programs': {
-    about: "each release's tests of the library, against today's package [VERSION...]",
+    about: "the last release's tests of the library, against today's package",
     steps: ['integration/library/released/main'],
   },
   lab: {

@@ -41,7 +41,7 @@ export interface RunningBoards extends RunningServers {
 export function picketBoards(name: string, build: PicketBuild): BoardKind {
   const boards = createBoards();
   const commands = boards.map((it) => build.install(path.join(it.directory, 'picket')));
-  const config = [...initLines(), ...(build.hasSensorLoop ? ['picket.host.agent=auto'] : [])];
+  const config = [...initLines(), 'picket.host.agent=auto'];
   let hasActedOnFaults = false;
 
   const start = async (cleanups: (() => Promise<unknown>)[]) => {
@@ -73,8 +73,7 @@ export function picketBoards(name: string, build: PicketBuild): BoardKind {
       return startHost(file, ['--watch'], {}, service(1, sid));
     });
     cleanups.push(() => Promise.all(agents.map((it) => it.stop())));
-    const isUp = build.hasSensorLoop ? /the sensor loop is up/ : /the host (?:agent )?is up/;
-    for (const agent of agents) await agent.waitFor(isUp);
+    for (const agent of agents) await agent.waitFor(/the sensor loop is up/);
     const startMs = performance.now();
 
     const verify = async (): Promise<void> => {

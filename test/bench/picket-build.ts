@@ -6,7 +6,7 @@ import path from 'node:path';
 import { ARCHITECTURES } from '../../deploy/debian/architectures.ts';
 import { fetchNodeRuntime } from '../../deploy/debian/node-runtime.ts';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { buildReleased, RELEASES } from '../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE } from '../helpers/apache/released.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { runCommand } from '../helpers/system/system-commands.ts';
 import { log } from './command-line.ts';
@@ -40,18 +40,13 @@ export class PicketBuild {
     return JSON.parse(fs.readFileSync(path.join(this.directory, 'package.json'), 'utf8')).version;
   }
 
-  get hasSensorLoop(): boolean {
-    return fs.existsSync(path.join(this.directory, SENSOR_LOOP));
-  }
-
-  /** Another commit or a released version, with the same Node.js. It is built on first use. */
+  /** Another commit or the last release's version, with the same Node.js. It is built on first use. */
   atCommit(name: string): PicketBuild {
-    const commit = RELEASES.find(({ version }) => version === name)?.commit ?? name;
+    const commit = name === LAST_RELEASE.version ? LAST_RELEASE.commit : name;
     const args = ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`];
     const { status, stdout, stderr } = spawnSync('git', args, { cwd: REPO_DIR, encoding: 'utf8' });
     if (status !== 0) {
-      const versions = RELEASES.map(({ version }) => version).join(', ');
-      const remedy = `--against takes ${versions} or a commit, and needs a full clone`;
+      const remedy = `--against takes ${LAST_RELEASE.version} or a commit, and needs a full clone`;
       throw new Error(`cannot find '${name}': ${remedy}\n${stderr}`.trim());
     }
     return new PicketBuild(buildReleased({ commit: stdout.trim() }).directory, this.node);
@@ -71,16 +66,11 @@ export class PicketBuild {
     const [node, picket] = [path.join(home, 'bin/node'), path.join(home, 'bin/picket')];
     fs.mkdirSync(path.dirname(node), { recursive: true });
     addNode(this.node, node);
-    if (this.hasSensorLoop) {
-      const script = path.join(home, 'bin', path.basename(SENSOR_LOOP));
-      fs.copyFileSync(path.join(this.directory, SENSOR_LOOP), script);
-      fs.chmodSync(script, 0o755);
-    }
+    const script = path.join(home, 'bin', path.basename(SENSOR_LOOP));
+    fs.copyFileSync(path.join(this.directory, SENSOR_LOOP), script);
+    fs.chmodSync(script, 0o755);
     fs.symlinkSync(path.join(this.directory, 'dist'), path.join(home, 'dist'));
-    const launcher = path.join(this.directory, LAUNCHER);
-    // Release 0.1.0 has no package.
-    if (!fs.existsSync(launcher)) return [node, path.join(home, 'dist/node/cli/main.js')];
-    fs.copyFileSync(launcher, picket);
+    fs.copyFileSync(path.join(this.directory, LAUNCHER), picket);
     return ['sh', picket];
   }
 }

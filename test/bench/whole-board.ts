@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { ZooKeeperClient } from '../../node/client/session/zookeeper-client.ts';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { roundRobin } from '../../node/tools/cli/bench/load-client.ts';
-import { RELEASES } from '../helpers/apache/released.ts';
+import { LAST_RELEASE } from '../helpers/apache/released.ts';
 import { isZooKeeper39 } from '../helpers/apache/versions.ts';
 import { notifySkipReason } from '../helpers/system/notify-socket.ts';
 import { runCommand } from '../helpers/system/system-commands.ts';
@@ -98,7 +98,7 @@ interface Boards extends BoardKind {
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
-      against: { type: 'string', default: RELEASES.at(-1)?.version ?? '' },
+      against: { type: 'string', default: LAST_RELEASE.version },
       check: { type: 'boolean', default: false },
       rounds: { type: 'string', default: '5' },
       idle: { type: 'string', default: '96' },

@@ -7,10 +7,9 @@ import type { Command } from '../../../node/tools/lab/boards/commands.ts';
 import type { Program } from '../../../node/tools/lab/boards/faults.ts';
 import { openBoards } from '../../../node/tools/lab/boards/open-boards.ts';
 import { apacheClassPath } from '../../helpers/apache/apache.ts';
-import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE } from '../../helpers/apache/released.ts';
 
 export const SIDS = [1, 2, 3];
-export const LAST_RELEASE = RELEASES.reduce((_, release) => release);
 /** In bytes per second: a class 10 card and Fast Ethernet. */
 export const USUAL_SPEEDS = { card: 10e6, link: 100e6 / 8 };
 

@@ -8,6 +8,7 @@ import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Boards } from '../../../node/tools/lab/boards/boards.ts';
 import type { Program } from '../../../node/tools/lab/boards/faults.ts';
 import { virtualUnavailableReason } from '../../../node/tools/lab/boards/virtual/requirements.ts';
+import { LAST_RELEASE } from '../../helpers/apache/released.ts';
 import { ZOOKEEPER_LINE } from '../../helpers/apache/versions.ts';
 import { softwareMissing } from '../../helpers/interop/software.ts';
 import { awaitLeader } from '../../helpers/lab/lab-boards.ts';
@@ -15,7 +16,7 @@ import { log, parsePositive, parseRounds, print, runMain, select } from '../comm
 import { formatNumber, formatRounds, toMarkdown } from '../table.ts';
 import type { FieldClient } from './client.ts';
 import { type Condition, defineConditions, type Figures } from './conditions.ts';
-import { LAST_RELEASE, openEnsemble } from './ensemble.ts';
+import { openEnsemble } from './ensemble.ts';
 
 const USAGE = `bench-field [${Object.keys(defineConditions(1)).join(' ')}]
   --rounds N       default: 3

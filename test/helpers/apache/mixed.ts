@@ -19,8 +19,6 @@ export interface MixedPlan {
   readonly apacheConfig?: readonly string[];
   /** Extra zoo.cfg lines for the Picket servers. */
   readonly picketConfig?: readonly string[];
-  /** The main programs of other Picket builds, by sid. */
-  readonly picketMain?: ReadonlyMap<number, string>;
   /** Whether Picket's `server.N` lines include client addresses. */
   readonly clientAddresses?: boolean;
   /** The kind that starts first, and serves first if it forms a quorum. */
@@ -49,7 +47,6 @@ export class MixedEnsemble implements Ensemble {
         members,
         foreign: apache.servers,
         config: [...STABLE_LEADER, ...(plan.picketConfig ?? [])],
-        main: plan.picketMain ?? new Map(),
         clientAddresses: plan.clientAddresses ?? false,
         hasBootstrapMarker: plan.first === 'picket',
       });

@@ -2,10 +2,10 @@
  * The released versions as programs, built from the history of this repository. A build is cached
  * in `node_modules/.cache`, so all test files share it and `npm ci` discards it.
  */
+import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { isShortRun } from '../runner/short-run.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 
 export interface Release {
@@ -31,8 +31,9 @@ export const RELEASES: readonly Release[] = [
   LAST_RELEASE,
 ];
 
-/** For tests that repeat with each release's data. `--short` keeps only the last. */
-export const RELEASES_TO_RUN = isShortRun ? RELEASES.slice(-1) : RELEASES;
+export function findRelease(version: string): Release {
+  return RELEASES.find((it) => it.version === version) ?? assert.fail(`no release ${version}`);
+}
 
 export function isBefore(release: Release, version: string): boolean {
   return release.version.localeCompare(version, 'en', { numeric: true }) < 0;

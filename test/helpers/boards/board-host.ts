@@ -33,8 +33,7 @@ export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number
     }),
   );
   try {
-    // Release 0.2.0 logs "the host is up".
-    for (const host of hosts.values()) await host.waitFor(/the host (?:agent )?is up/);
+    for (const host of hosts.values()) await host.waitFor(/the host agent is up/);
   } catch (error) {
     await Promise.all([...hosts.values()].map((host) => host.stop()));
     throw error;

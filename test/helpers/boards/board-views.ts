@@ -67,7 +67,7 @@ export class FourLetterStub {
   view: ServerView;
   private readonly port: ClientPort;
 
-  /** With `supportsBrds` false, it behaves like ZooKeeper or an earlier Picket. */
+  /** With `supportsBrds` false, it behaves like ZooKeeper. */
   static async start(view: Partial<ServerView>, supportsBrds = true): Promise<FourLetterStub> {
     const server = new FourLetterStub({ ...FOLLOWER, ...view }, supportsBrds);
     await server.port.start();

@@ -1,4 +1,4 @@
-/** Runs the subscriber's rule (`follow`) that users have copied from the manual of 0.3.0. */
+/** Runs the oracle for gaps and duplicates: a subscriber's rule that shares no code with Picket. */
 import { Script } from 'node:vm';
 import { readFile } from '../repository/source-files.ts';
 import type { ReceivedEvent } from './mqtt.ts';
@@ -58,6 +58,6 @@ export class RuleSubscriber {
 }
 
 function compileRule(): Script {
-  const rule = readFile('test/fixtures/mqtt/follow-0.3.0.js.txt');
+  const rule = readFile('test/fixtures/mqtt/subscriber-rule.js.txt');
   return new Script(`(setInterval) => {\n${rule.text}\nreturn follow;\n}`);
 }

@@ -1,7 +1,7 @@
 /**
- * An ensemble of release 0.2.0 under load, whose servers are upgraded and reconfigured in rolling
- * restarts. Each step adds a session with an ephemeral and a registry lease, and all of them must
- * survive every later step.
+ * An ensemble of the last release under load, whose servers are upgraded and reconfigured in
+ * rolling restarts. Each step adds a session with an ephemeral and a registry lease, and all of
+ * them must survive every later step.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -12,7 +12,7 @@ import { CreateMode } from '../../../node/core/request/requests.ts';
 import type { SessionId } from '../../../node/core/session-id.ts';
 import { sessionPassword } from '../../../node/core/tree/sessions/session-password.ts';
 import { type RegistryCaller, startRegistries } from '../admin/registry.ts';
-import { buildReleased, RELEASES, type Release } from '../apache/released.ts';
+import { buildReleased, LAST_RELEASE } from '../apache/released.ts';
 import { assertEqualTrees, connectClient } from '../clients/client-tree.ts';
 import { WireClient } from '../clients/wire-client.ts';
 import { LIGHT_MS, LOAD, Writer } from '../clients/writer.ts';
@@ -21,22 +21,17 @@ import { tempDir } from '../system/temp-dir.ts';
 import { awaitEqualZxids, logsOf } from './ensemble.ts';
 import type { PicketEnsemble } from './picket.ts';
 
-/** The last release without `picket.cluster.tls`. */
-export const RELEASE: Release = RELEASES[1] ?? assert.fail();
-
 const SIDS = [1, 2, 3];
 const SESSION_MS = 120_000;
 const WAIT_MS = 60_000;
 const LEASE_BODY = { endpoint: 'http://127.0.0.1:8080' };
 
 export interface RolloutOptions {
-  /** The release to start from, if not 0.2.0. */
-  readonly release?: Release;
   /** The content of the first key file, if not a random key. */
   readonly keyText?: string;
   /** Kills all servers in the middle and at the end of every step. */
   readonly cutsPower?: boolean;
-  /** Servers that stay on the old release. */
+  /** Servers that stay on the last release. */
   readonly oldSids?: readonly number[];
   /** Called when a step is complete. */
   readonly onStep?: () => Promise<unknown>;
@@ -57,7 +52,7 @@ export async function withRollout(
 ): Promise<void> {
   const dir = tempDir();
   const keyFile = writeKey(dir, options.keyText);
-  const { main } = buildReleased(options.release ?? RELEASE);
+  const { main } = buildReleased(LAST_RELEASE);
   const oldMains = new Map(SIDS.map((sid) => [sid, main]));
   const { ensemble, registryOf } = await startRegistries(SIDS.length, {
     main: oldMains,
@@ -78,7 +73,7 @@ export async function withRollout(
 
 class Rollout {
   readonly ensemble: PicketEnsemble;
-  stepName = '0, on the old release';
+  stepName = '0, on the last release';
   private readonly registry: RegistryCaller;
   /** A server without an entry starts the current version. */
   private readonly oldMains: Map<number, string>;
@@ -120,9 +115,9 @@ class Rollout {
     }
   }
 
-  /** Returns to the old release in a rolling restart. */
+  /** Returns to the last release in a rolling restart. */
   async rollBack(): Promise<void> {
-    const { main } = buildReleased(this.options.release ?? RELEASE);
+    const { main } = buildReleased(LAST_RELEASE);
     for (const sid of SIDS) this.oldMains.set(sid, main);
     await this.step('rolling back', SIDS);
   }
@@ -163,9 +158,7 @@ class Rollout {
     }
     for (const sid of SIDS) {
       const log = ensemble.log(sid, Number.POSITIVE_INFINITY);
-      assert.doesNotMatch(log, /ignored a datagram/);
-      // A leader of the old release compares only the first keys.
-      if (this.oldMains.size === 0) assert.doesNotMatch(log, /the cluster key differs/);
+      assert.doesNotMatch(log, /ignored a datagram|the cluster key differs/);
     }
   }
 

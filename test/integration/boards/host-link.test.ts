@@ -80,7 +80,7 @@ it('reconnects after a timeout and resumes the command without repeating it', as
   assert.deepEqual(actions, ['off']);
 });
 
-it('reports the timeout if the agent cannot resume the command, as in 0.2.0', async (test) => {
+it('reports the timeout if the agent cannot resume the command', async (test) => {
   const [first, second] = [await startAgent(test), await startAgent(test)];
   const { result } = await startInterruptedCommand(test, first.port, second.port);
   await assert.rejects(result, { mayHaveStarted: true, message: /has stopped responding/ });

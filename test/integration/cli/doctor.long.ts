@@ -17,7 +17,7 @@ import {
   wrapInBoardNamespace,
   wrapInNewNetwork,
 } from '../../../node/tools/lab/boards/virtual/network.ts';
-import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE } from '../../helpers/apache/released.ts';
 import { awaitFirstFinding, doctorReport } from '../../helpers/commands/doctor-command.ts';
 import { REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { mountTmpfs, remount, unmount } from '../../helpers/servers/server-home.ts';
@@ -416,19 +416,12 @@ describe('picket doctor on three boards', () => {
     }
   });
 
-  it('an older version, with and without TLS', async () => {
-    const { directory } = buildReleased(RELEASES[1] ?? assert.fail());
-    const main = `${root}/repo/${path.relative(REPO_DIR, directory)}/dist/node/cli/main.js`;
-    const startOld = async (): Promise<void> => {
-      await three.stop();
-      three.sh('rm -r data/journal data/snapshots');
-      three.server = three.spawn(...AS_USER, `${root}/node`, main, 'server', three.file);
-    };
-    await startOld();
-    await one.expect('protection-differs', /server 3 runs Picket 0\.2\.0/);
-    await restartAll(() => ['picket.cluster.tls=off']);
-    await startOld();
-    for (const board of [three, one]) await board.expect('versions-differ', /0\.2\.0 on server 3/);
+  it('the last release on one board', async () => {
+    const main = `${root}/repo/${path.relative(REPO_DIR, buildReleased(LAST_RELEASE).main)}`;
+    await three.stop();
+    three.server = three.spawn(...AS_USER, `${root}/node`, main, 'server', three.file);
+    for (const board of [three, one])
+      await board.expect('versions-differ', new RegExp(`${LAST_RELEASE.version} on server 3`));
   });
 
   it('a broker that is down', async () => {

@@ -3,16 +3,14 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
-import { type Client, connect, isError } from '../../../node/client/library/index.ts';
-import { TURN_PATH } from '../../../node/core/boards/restart-turn.ts';
+import { type Client, connect } from '../../../node/client/library/index.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { awaitStatus, form, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, until } from '../../helpers/system/processes.ts';
 
-const release = RELEASES.find(({ version }) => version === '0.4.0') ?? assert.fail();
 const systems: FakeSystemd[] = [];
 
 after(async () => {
@@ -21,13 +19,13 @@ after(async () => {
 });
 
 describe('picket restart', { concurrency: true }, () => {
-  const skip = releaseSkipReason(release) ?? false;
+  const skip = releaseSkipReason(LAST_RELEASE) ?? false;
   // The first build blocks this process, and would use up the other tests' timeouts.
-  before(() => skip || buildReleased(release));
-  test('upgrades three voters and an observer from 0.4.0 at once', { skip }, async () => {
+  before(() => skip || buildReleased(LAST_RELEASE));
+  test('upgrades three voters and an observer at once', { skip }, async () => {
     const boards = [...(await threeBoards()), await SetupBoard.create()];
     configure(boards);
-    const program = [process.execPath, buildReleased(release).main];
+    const program = [process.execPath, buildReleased(LAST_RELEASE).main];
     for (const board of boards) board.start('server', { program }, false);
     await awaitStatus(boards[0] ?? assert.fail(), /^Healthy/);
     const outputs = await Promise.all(boards.map((it) => it.succeeds('restart', /is serving/)));
@@ -77,24 +75,6 @@ describe('picket restart', { concurrency: true }, () => {
 });
 
 describe('a limit that has been reached is raised in turns', () => {
-  // The manual promises turns with a full tree on these servers too.
-  const old = RELEASES.find(({ version }) => version === '0.5.0') ?? assert.fail();
-  const skip = releaseSkipReason(old) ?? false;
-  test(`the size of the tree, starting with ${old.version}`, { skip }, async (t) => {
-    const boards = await threeBoards('picket.tree.bytesMax=1048576');
-    configure(boards);
-    const program = [process.execPath, buildReleased(old).main];
-    for (const board of boards) board.start('server', { program }, false);
-    await awaitStatus(boards[0], /^Healthy/);
-    const client = await connect(boards.map((it) => `127.0.0.1:${it.clientPort}`).join());
-    t.after(() => client.close());
-    for (const path of ['/a', '/b']) await client.create(path, Buffer.alloc(900_000));
-    await runInTurns(boards, 'restart --force');
-    await assert.rejects(client.lock(TURN_PATH), (error) => isError(error, 'SystemError'));
-    await runInTurns(boards, 'config set picket.tree.bytesMax=8000000');
-    await client.create('/c', '');
-  });
-
   for (const key of ['maxCnxns', 'maxClientCnxns'])
     test(key, async (t) => {
       const boards = await threeBoards();

@@ -1,4 +1,4 @@
-/** The scenarios for slow cards and weak links, with Picket, ZooKeeper and a release that fails. */
+/** The scenarios for slow cards and weak links, with Picket and ZooKeeper. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, test } from 'node:test';
@@ -6,13 +6,10 @@ import { listOrEmpty, statOf } from '../../../node/common/formats/optional-files
 import { apacheUnavailableReason } from '../../../node/tools/lab/boards/local/apache-server.ts';
 import { boardFiles } from '../../../node/tools/lab/boards/local/board-files.ts';
 import { virtualUnavailableReason } from '../../../node/tools/lab/boards/virtual/requirements.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { runCourse, withVerdict } from '../../helpers/lab/lab-course.ts';
 import { defineKillTests, localSubject, type Subject } from './killed/killed-runs.ts';
 
 const VIRTUAL = ['--boards', 'virtual'];
-/** It takes slow servers for dead, which shows that the scenarios can fail. */
-const RELEASE = RELEASES.find(({ version }) => version === '0.4.0') ?? assert.fail();
 const virtualMissing = virtualUnavailableReason();
 
 function using(software: string): (text: string) => string {
@@ -37,9 +34,9 @@ for (const name of ['busy-cards', 'wi-fi', 'slow-return']) {
   });
 }
 
-test('busy-cards fails with 0.4.0', { skip: releaseSkipReason(RELEASE) ?? false }, async () => {
-  const flags = ['--other', buildReleased(RELEASE).directory];
-  const run = await runCourse('busy-cards', 'broken', using('other'), flags);
+test("busy-cards fails if only the leader's card is busy", async () => {
+  const edit = (text: string): string => text.replace('cards of all boards', 'card of the leader');
+  const run = await runCourse('busy-cards', 'broken', edit);
   assert.ok(withVerdict(run, 'broken').includes('no election takes place'));
   assert.match(run.html, /too busy to complete a flush/);
 });

@@ -1,22 +1,17 @@
-/** Interrupted writes during a rolling upgrade from the last release that cannot replay them. */
+/** Interrupted writes beside a ZooKeeper server, which cannot replay them. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { connect } from '../../../node/client/library/index.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
 import { ClientLink } from '../../helpers/clients/client-link.ts';
+import { interopTest } from '../../helpers/interop/harness.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { eventually, fails } from './cases/library-bench.ts';
 
-const release = RELEASES.find(({ version }) => version === '0.5.0') ?? assert.fail();
-
-test('results are replayed only while no older server runs', {
-  skip: releaseSkipReason(release) ?? false,
-}, async (t) => {
-  const { main } = buildReleased(release);
-  const config = [...STABLE_LEADER, 'maxSessionTimeout=60000'];
-  const ensemble = await PicketEnsemble.start(3, { config, main: new Map([[1, main]]) });
+interopTest('results are replayed only while no ZooKeeper runs', ['zookeeper'], async (t) => {
+  const picketConfig = ['maxSessionTimeout=60000'];
+  const plan = { apache: 1, picket: 2, first: 'picket', picketConfig } as const;
+  const ensemble = await MixedEnsemble.start(plan);
   t.after(() => ensemble.stop());
   await ensemble.kill(1);
   const follower = (await awaitLeader(ensemble)) === 2 ? 3 : 2;

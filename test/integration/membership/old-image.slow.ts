@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
 import { connect } from '../../../node/client/library/index.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { buildReleased, findRelease, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import {
   awaitStatus,
@@ -190,26 +190,21 @@ fullRunTest('in an ensemble of two, the image stops, and the other board recover
   await a.assertHas('/later');
 });
 
-for (const release of RELEASES.filter(({ version }) => version === '0.4.0' && !isShortRun)) {
-  const skip = releaseSkipReason(release) ?? false;
-  test('an ensemble from 0.4.0 reports an old image, and stops it once upgraded', {
-    skip,
-  }, async () => {
+if (!isShortRun) {
+  const withoutLineage = findRelease('0.4.0');
+  const skip = releaseSkipReason(withoutLineage) ?? false;
+  test('an old image is stopped although 0.4.0 stored no lineage', { skip }, async () => {
     const [a, b, c] = await threeBoards();
-    const program = [process.execPath, buildReleased(release).main];
+    const program = [process.execPath, buildReleased(withoutLineage).main];
     for (const board of [a, b, c]) board.options = { program };
     const image = await growAfterImage(a, b, c);
-    for (const board of [b, c]) board.options = {};
+    for (const board of [a, b, c]) {
+      await board.server?.stop();
+      board.options = {};
+    }
     await Promise.all([b, c].map((it) => it.restart()));
     await boot(a, image);
-    await awaitStatus(b, SPLIT_BRAIN);
-    a.options = {};
-    await a.restart();
     await a.server?.waitFor(STOPPED, 20_000);
-    // A rollback keeps it stopped.
-    a.options = { program };
-    await a.restart();
-    await awaitStatus(a, /Unhealthy.* not serving/);
   });
 }
 

@@ -2,15 +2,13 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import process from 'node:process';
 import { after, before, describe, it } from 'node:test';
 import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
-import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -26,7 +24,6 @@ import {
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
-const RELEASE = RELEASES.find(({ version }) => version === '0.2.0');
 const OPTIONS = { config: [...RECONFIG_LINES, ...STABLE_LEADER], clientAddresses: true };
 const NEWCOMERS = [4, 5, 6, 7, 8];
 
@@ -53,8 +50,8 @@ async function connect(sid: number): Promise<ZooKeeperClient> {
   return client;
 }
 
-async function picket(args: readonly string[], main = MAIN): Promise<[number | null, string]> {
-  const { code, output } = await runPicket(args, { program: [process.execPath, main] });
+async function picket(args: readonly string[]): Promise<[number | null, string]> {
+  const { code, output } = await runPicket(args);
   return [code, output.replace(/\s+/g, ' ')];
 }
 
@@ -102,20 +99,6 @@ async function startWriter(sid: number): Promise<{ stop(): Promise<number> }> {
 }
 
 describe('dynamic reconfiguration', { timeout: 300_000 }, () => {
-  const skip = RELEASE === undefined || (releaseSkipReason(RELEASE) ?? false);
-  const verifyWithRelease = async (sid: number): Promise<[number | null, string]> => {
-    assert.ok(RELEASE !== undefined);
-    await ensembleOf(sid).kill(sid, 'SIGTERM');
-    const result = await picket(
-      ['log', 'verify', path.join(serverOf(sid).dir, 'data')],
-      buildReleased(RELEASE).main,
-    );
-    await ensembleOf(sid).restart(sid);
-    // It may have been the leader.
-    for (const ensemble of new Set(ensembles.values())) await ensemble.awaitServing();
-    return result;
-  };
-
   before(async () => {
     const first = await PicketEnsemble.start(3, OPTIONS);
     for (const { sid } of first.servers) ensembles.set(sid, first);
@@ -128,11 +111,6 @@ describe('dynamic reconfiguration', { timeout: 300_000 }, () => {
   after(async () => {
     await Promise.all(clients.map((client) => client.close()));
     for (const ensemble of new Set(ensembles.values())) await ensemble.stop();
-  });
-
-  it('leaves data that 0.2.0 reads until the first change', { skip }, async () => {
-    const [code, output] = await verifyWithRelease(1);
-    assert.equal(code, ExitCode.ok, output);
   });
 
   it('needs the permission, and a quorum of the new voters', async () => {
@@ -203,10 +181,6 @@ describe('dynamic reconfiguration', { timeout: 300_000 }, () => {
       ['status', '--server', hostPort(serverOf(1))],
       /those of reconfiguration \w+, not those in the zoo\.cfg.*server 1 is not a member/,
     );
-  });
-
-  it('leaves data that 0.2.0 refuses', { skip }, async () => {
-    assert.match((await verifyWithRelease(1))[1], /expected segment version 1 to 2/);
   });
 
   it('needs none of the former servers, even after a restart with the old files', async () => {

@@ -1,13 +1,10 @@
 /** Root manages an ensemble from `init` that requires logins. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import process from 'node:process';
 import { afterEach, test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { LOGIN_MODULE, LoginClient } from '../../helpers/clients/login-client.ts';
 import { SetupBoard } from '../../helpers/commands/setup-board.ts';
-import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { killAll } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
@@ -37,24 +34,3 @@ test('only root gets into an ensemble that requires logins and has no user', asy
   fs.writeFileSync(second.path('super-login'), superLogin);
   await first.succeeds('members remove 2 --force');
 });
-
-const release = RELEASES.find(({ version }) => version === '0.4.0');
-assert.ok(release);
-
-if (!isShortRun) {
-  test('root gets a session on a 0.4.0 server that knows only some of its users', {
-    skip: releaseSkipReason(release),
-  }, async () => {
-    const jaas = `${tempDir()}/jaas.conf`;
-    fs.writeFileSync(jaas, `Server { ${LOGIN_MODULE} user_ana="secret"; };`, { mode: 0o600 });
-    const required = ['enforce.auth.enabled=true', 'enforce.auth.schemes=sasl'];
-    const board = await SetupBoard.create(`picket.sasl.jaasFile=${jaas}`, ...required);
-    const program = [process.execPath, buildReleased(release).main];
-    const init = board.start('init --no-invite', {}, false);
-    await init.waitFor(/Start the server in/);
-    board.start('server', { program }, false);
-    await init.waitFor(/Connect string/);
-    await board.succeeds('user add bob', /older version.* restart/);
-    await board.succeeds('invite --for 1', /Connect string/);
-  });
-}

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { connect } from '../../../node/client/library/index.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { KAZOO_ENV } from '../../helpers/apache/versions.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { PYTHON } from '../../helpers/interop/software.ts';
@@ -15,7 +14,7 @@ import {
   listen,
   startTestMosquitto,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
+import { awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { Program } from '../../helpers/system/processes.ts';
 
@@ -67,41 +66,6 @@ interopTest(
     });
   },
 );
-
-interopTest('lock topics are corrected after a 0.6.0 leader', ['mosquitto'], async (t) => {
-  const release = RELEASES.find((it) => it.version === '0.6.0') ?? assert.fail();
-  const reason = releaseSkipReason(release);
-  if (reason !== undefined) return t.skip(reason);
-  t.after(cleanUp);
-  const { url } = await startTestMosquitto();
-  const config = [`picket.mqtt.url=${url}`, KEY, ...STABLE_LEADER];
-  const main = new Map([[3, buildReleased(release).main]]);
-  await withEnsemble(
-    PicketEnsemble.start(3, { config, main, tickTimeMs: 2000 }),
-    async (ensemble) => {
-      await ensemble.kill(3);
-      const leader = await awaitLeader(ensemble, 3);
-      const zk = await connect(connectStringOf(ensemble, [3 - leader]), SESSION);
-      cleanups.push(() => zk.close());
-      const locks = [await zk.lock('/locks/pump', { id: 'old' }), await zk.lock('/gone')];
-      await awaitRetained(url, 'picket/lock/gone', /token/);
-      await ensemble.restart(3);
-      await awaitEqualZxids(ensemble);
-      // With equal histories, the highest id wins.
-      await ensemble.kill(leader);
-      assert.equal(await awaitLeader(ensemble, leader), 3);
-      for (const lock of locks) await lock.release();
-      await zk.lock('/locks/pump', { id: 'new' });
-      await ensemble.restart(leader);
-      await awaitRetained(url, 'picket/cursor', /"sid":3,"ensemble"/);
-      await awaitRetained(url, PUMP, /"old"/);
-      await ensemble.kill(3);
-      await awaitRetained(url, PUMP, /"new"/);
-      await awaitRetained(url, 'picket/lock/gone', /^$/);
-      await zk.close();
-    },
-  );
-});
 
 interopTest('lock topics are cleared by a restart without them', ['mosquitto'], async (t) => {
   t.after(cleanUp);

@@ -1,6 +1,6 @@
 /**
  * Writing over MQTT with Mosquitto: the manual's broker ACL under both protocol versions, a frozen
- * leader, and an ensemble that also has a ZooKeeper server and a Picket 0.2.0 server.
+ * leader, and an ensemble that also has a ZooKeeper server.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -9,7 +9,6 @@ import { afterEach } from 'node:test';
 import { RECEIPTS_PATH } from '../../../node/server/mqtt/requests/receipts.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
-import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import {
   BridgedServer,
@@ -133,7 +132,7 @@ interopTest('a frozen leader executes no stale MQTT request', ['mosquitto'], asy
   });
 });
 
-interopTest('receipts on ZooKeeper and Picket 0.2.0', ['mosquitto', 'zookeeper'], async () => {
+interopTest('receipts beside a ZooKeeper server', ['mosquitto', 'zookeeper'], async () => {
   const { url } = await startTestMosquitto();
   const plan = {
     apache: 1,
@@ -141,7 +140,6 @@ interopTest('receipts on ZooKeeper and Picket 0.2.0', ['mosquitto', 'zookeeper']
     first: 'picket',
     apacheConfig: ['extendedTypesEnabled=true'],
     picketConfig: [`picket.mqtt.url=${url}`, WRITABLE],
-    picketMain: new Map(RELEASES.slice(1, 2).map((it) => [2, buildReleased(it).main])),
   } as const;
   await withEnsemble(MixedEnsemble.start(plan), async (ensemble) => {
     const sender = await Requester.start(url);
@@ -166,17 +164,8 @@ interopTest('receipts on ZooKeeper and Picket 0.2.0', ['mosquitto', 'zookeeper']
       await zk.close();
     }
 
-    // The old version executes no request, and publishes no receipt.
     await lead(2);
-    await sender.publish('set/home/porch', 'lost');
-    await (await connect(ensemble.server(2).clientPort)).create('/later', '');
-    await sender.awaitMessage('picket/state/later');
-    await lead(3);
     assert.deepEqual(await sender.requestWithRetries('create', create), first);
-    assert.deepEqual(
-      (await sender.requestWithRetries('children', { id: 'list', path: '/home' })).children,
-      [],
-    );
     assert.doesNotMatch(JSON.stringify(sender.received), /mqtt-receipts/);
   });
 });

@@ -7,11 +7,11 @@ import { AgentPort } from '../../../firmware-host/host/power/agent-port.ts';
 import { createCommand, outcome } from '../../../firmware-host/host/power/protocol.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
 import { systemClock } from '../../../node/common/system/system-clock.ts';
-import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE } from '../../helpers/apache/released.ts';
 import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
 import { ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { RELEASE, withRollout } from '../../helpers/servers/rollout.ts';
+import { withRollout } from '../../helpers/servers/rollout.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -23,7 +23,7 @@ import { ZkCliSession } from '../../interop/zookeeper/zkcli-session.ts';
 const TIMEOUT_MS = 900_000;
 const WAIT_MS = 60_000;
 
-test('0.2.0 goes to `require`, two new keys and back, with power cuts in every step', () =>
+test('an upgrade, `require`, two new keys and `off` again, with power cuts in every step', () =>
   withRollout({ cutsPower: true }, async (rollout) => {
     await rollout.cutPower();
     await rollout.moveThrough('off', 'accept', 'prefer', 'require');
@@ -72,31 +72,29 @@ interopTest(
   TIMEOUT_MS,
 );
 
-test('the key is rotated beside a 0.2.0 server, and no dying gasp is ignored', () =>
+test('the key is rotated beside the last release, and no dying gasp is ignored', () =>
   withRollout({ oldSids: [2] }, async (rollout) => {
     await rollout.moveThrough('off');
     await rollout.rotateKey();
   }));
 
-test('0.3.0 with a comment as its key upgrades, rolls back, and rotates to a real key', () => {
-  const options = { release: RELEASES[2] ?? assert.fail(), keyText: '#Managed by Ansible\nsecret' };
-  return withRollout(options, async (rollout) => {
+test('a comment as the key survives an upgrade and a rollback, and is rotated', () =>
+  withRollout({ keyText: '#Managed by Ansible\nsecret' }, async (rollout) => {
     const warnings = () =>
       rollout.ensemble.log(1, Number.POSITIVE_INFINITY).match(/tls#rotating-the-key/g)?.length;
     await rollout.moveThrough('accept');
-    assert.equal(warnings(), 1);
+    assert.equal(warnings(), 2);
     await rollout.moveThrough('prefer', 'require');
     await rollout.rollBack();
     await rollout.rotateKey();
-    // One for each start of this version, except the last.
-    assert.equal(warnings(), 5);
-  });
-});
+    // One for each start, except the last.
+    assert.equal(warnings(), 7);
+  }));
 
-test('power commands pass to and from a 0.2.0 host agent throughout a rotation', async (t) => {
-  const power = path.join(buildReleased(RELEASE).directory, 'dist/firmware-host/host/power');
-  const { OrderPort } = await import(pathToFileURL(path.join(power, 'order-port.js')).href);
-  const { OtherHosts } = await import(pathToFileURL(path.join(power, 'other-hosts.js')).href);
+test('power commands pass to and from the last release throughout a rotation', async (t) => {
+  const power = path.join(buildReleased(LAST_RELEASE).directory, 'dist/firmware-host/host/power');
+  const load = (file: string) => import(pathToFileURL(path.join(power, file)).href);
+  const old = { ...(await load('agent-port.js')), ...(await load('remote-agents.js')) };
   const [host, timers, log] = ['127.0.0.1', systemClock, new RecordingLog()];
   const execute = async () => outcome('done', 'It is done.');
   const command = createCommand('status');
@@ -104,7 +102,7 @@ test('power commands pass to and from a 0.2.0 host agent throughout a rotation',
     const [oldPort = 0, newPort = 0] = await claimPorts(2);
     const common = { sid: 2, key: to, listenHost: host, timers, log };
     for (const agent of [
-      new OrderPort({ ...common, listenPort: oldPort, carryOut: execute }),
+      new old.AgentPort({ ...common, listenPort: oldPort, execute }),
       new AgentPort({ ...common, listenPort: newPort, execute }),
     ]) {
       await agent.start();
@@ -113,8 +111,8 @@ test('power commands pass to and from a 0.2.0 host agent throughout a rotation',
     const sender = { sid: 1, key: from, timers };
     const at = (port: number) => new Map([[2, { host, port }]]);
     const toOld = new RemoteAgents({ ...sender, addresses: at(oldPort) });
-    const fromOld = new OtherHosts({ ...sender, places: at(newPort) });
+    const fromOld = new old.RemoteAgents({ ...sender, addresses: at(newPort) });
     assert.equal((await toOld.request(2, command)).text, 'It is done.', name);
-    assert.equal((await fromOld.ask(2, command)).text, 'It is done.', name);
+    assert.equal((await fromOld.request(2, command)).text, 'It is done.', name);
   }
 });

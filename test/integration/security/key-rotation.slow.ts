@@ -1,11 +1,11 @@
 /** The short form of key-rotation.long.ts: one key rotation and one power cut. */
 import { test } from 'node:test';
-import { releaseSkipReason } from '../../helpers/apache/released.ts';
-import { RELEASE, withRollout } from '../../helpers/servers/rollout.ts';
+import { LAST_RELEASE, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { withRollout } from '../../helpers/servers/rollout.ts';
 
-const skip = releaseSkipReason(RELEASE) ?? false;
+const skip = releaseSkipReason(LAST_RELEASE) ?? false;
 
-test('0.2.0 goes to `require`, a new key and back to `off` without loss', { skip }, () =>
+test('an upgrade, `require`, a new key and the way back to `off` lose nothing', { skip }, () =>
   withRollout({}, async (rollout) => {
     await rollout.moveThrough('accept', 'prefer', 'require');
     await rollout.cutPower();

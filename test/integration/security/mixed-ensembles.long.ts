@@ -1,15 +1,12 @@
-/** Protection between servers beside ZooKeeper and Picket 0.2.0, and with bad credentials. */
+/** Protection between servers beside ZooKeeper, and with bad credentials. */
 import assert from 'node:assert/strict';
-import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
 import {
   APACHE_SID,
   assertEitherKindLeads,
   withSecuredMix,
 } from '../../helpers/apache/secured-mixed.ts';
-import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
-import { awaitEqualZxids } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {
   awaitWaitReason,
@@ -58,19 +55,6 @@ interopTest('require keeps ZooKeeper out, even with a certificate', ['zookeeper'
     await until('a refusal', WAIT_MS, () => countLogLines(picket, 2, /TLS without the cl/) > 0);
     assert.equal(await apache.mode(APACHE_SID), undefined);
     await picket.awaitServing();
-  });
-});
-
-interopTest('accept works beside 0.2.0, and prefer says why it does not', [], () => {
-  const { main } = buildReleased(RELEASES[1] ?? assert.fail());
-  const options = { config: stageLines('accept'), main: new Map([2, 3].map((sid) => [sid, main])) };
-  return withEnsemble(PicketEnsemble.start(3, options), async (ensemble) => {
-    const client = await connectClient(ensemble, [1]);
-    await client.create('/written', '');
-    await client.close();
-    await awaitEqualZxids(ensemble);
-    await restartWith(ensemble, 1, stageLines('prefer'), false);
-    await awaitWaitReason(ensemble, 1, /servers 2 and 3: TLS with the cluster key is not accepted/);
   });
 });
 

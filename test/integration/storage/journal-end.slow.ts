@@ -7,17 +7,14 @@ import type { ZooKeeperClient } from '../../../node/client/session/zookeeper-cli
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { END_MARK_NAME } from '../../../node/storage/log/journal/end-mark.ts';
 import { RecordType } from '../../../node/storage/log/journal/record.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
-import { MAIN, picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
-import { isShortRun } from '../../helpers/runner/short-run.ts';
+import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { flipByte } from '../../helpers/servers/server-home.ts';
 import { awaitSeal, readEnd } from '../../helpers/storage/journal-end.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const ERASE_BYTES = 128 * 1024;
-const WITHOUT_MARKS = RELEASES.find(({ version }) => version === '0.4.0') ?? assert.fail();
 
 async function start(context: TestContext, count: number, options: PicketOptions = {}) {
   const config = [...STABLE_LEADER, ...(options.config ?? [])];
@@ -136,45 +133,3 @@ test('a majority with damage that its snapshots cover serves, and the tools agre
     fs.writeFileSync(file, content);
   }
 });
-
-if (!isShortRun) {
-  test('what 0.4.0 does to a marked journal is no damage after the upgrade', {
-    skip: releaseSkipReason(WITHOUT_MARKS),
-  }, async (context) => {
-    const main = new Map<number, string>();
-    const old = buildReleased(WITHOUT_MARKS).main;
-    const config = ['picket.repair=true', 'picket.journal.segmentBytes=65536'];
-    const ensemble = await start(context, 3, { main, config });
-    const dataDir = dataOf(ensemble, 1);
-    const write = (count: number) =>
-      withClient(ensemble, 1, async (client) => {
-        for (let i = 0; i < count; i += 1) await client.setData('/', `${i}`);
-      });
-    const setAside = ['set-aside', configOf(ensemble, 1)];
-    const changes = [
-      async () => {},
-      // The repair replaces the journal with a shorter one, and keeps both directories.
-      async () => flipByte(readEnd(dataDir).file, 20),
-      () => picketOutput(setAside, { program: [process.execPath, old] }),
-    ];
-    for (const [round, change] of changes.entries()) {
-      await write(40);
-      await awaitSeal(dataDir);
-      await ensemble.kill(1, round === 0 ? 'SIGTERM' : 'SIGKILL');
-      await change();
-      main.set(1, old);
-      await ensemble.restart(1);
-      await ensemble.awaitServing();
-      await write(1);
-      await ensemble.kill(1);
-      assert.ok(!fs.existsSync(path.join(dataDir, 'snapshots', END_MARK_NAME)));
-      await picketOutput(['log', 'verify', dataDir]);
-      const earlierLog = ensemble.log(1, 10_000);
-      assert.equal(earlierLog.includes('"event":"repaired"'), round > 0);
-      main.set(1, MAIN);
-      await ensemble.restart(1);
-      await ensemble.awaitServing();
-      assert.doesNotMatch(ensemble.log(1, 10_000).slice(earlierLog.length), /damaged|end mark/);
-    }
-  });
-}

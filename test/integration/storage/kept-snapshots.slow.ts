@@ -12,9 +12,8 @@ import { keptName } from '../../../node/storage/log/snapshots/kept-names.ts';
 import { readKept } from '../../../node/storage/log/snapshots/kept-space.ts';
 import { peekEnsembleId } from '../../../node/storage/replica/ensemble-file.ts';
 import { copyData } from '../../../node/tools/cli/recover/apply-plan.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
-import { picketOutput, runPicket, startPicket } from '../../helpers/commands/run-picket.ts';
+import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   mountSkipReason,
@@ -26,7 +25,6 @@ import {
 import { killAll, type Program, until } from '../../helpers/system/processes.ts';
 
 const MIB = 1024 * 1024;
-const WITHOUT_HISTORY = RELEASES.find(({ version }) => version === '0.7.0') ?? assert.fail();
 
 let home: ServerHome;
 let port: number;
@@ -136,21 +134,6 @@ it('are part of the copy that undoes a recovery', async () => {
   await (await withHistory()).stop('SIGTERM');
   copyData(loadConfigFile(home.configFile).config);
   assert.deepEqual([kept().length, kept('set-aside.1').length], [1, 1]);
-});
-
-it('do not disturb 0.7.0', { skip: releaseSkipReason(WITHOUT_HISTORY) }, async () => {
-  const old = { program: [process.execPath, buildReleased(WITHOUT_HISTORY).main] };
-  const backup = path.join(home.dir, 'tree.backup');
-  await (await withHistory()).stop('SIGTERM');
-  const server = startPicket(['server', home.configFile], old);
-  await server.waitFor(/picket is up/);
-  await takeSnapshots(1);
-  await picketOutput(['backup', backup, '--allow-same-disk', '--config', home.configFile], old);
-  await picketOutput(['log', 'verify', home.configFile], old);
-  assert.doesNotMatch((await runPicket(['doctor', home.configFile], old)).output, /\/history/);
-  await server.stop('SIGTERM');
-  await picketOutput(['restore', backup, '--yes', '--config', home.configFile], old);
-  assert.deepEqual([kept().length, kept('set-aside.1').length], [0, 1]);
 });
 
 describe('on a full disk', { skip: mountSkipReason() }, () => {

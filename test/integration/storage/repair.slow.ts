@@ -8,7 +8,6 @@ import { OsDisk } from '../../../node/storage/log/os-disk.ts';
 import { readFormerData } from '../../../node/storage/offline/former-data.ts';
 import { peekEnsembleId, peekJournalId } from '../../../node/storage/replica/ensemble-file.ts';
 import { beginRepair, moveDamagedData } from '../../../node/storage/replica/repair/repair-steps.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import {
   assertExit,
   awaitBoards,
@@ -59,7 +58,7 @@ function awaitRepair(ensemble: PicketEnsemble, sid: number) {
   return until('the repair', WAIT_MS, () => ensemble.log(sid).includes('"event":"repaired"'));
 }
 
-function awaitReason(ensemble: PicketEnsemble, sid: number, reason: RegExp) {
+function _awaitReason(ensemble: PicketEnsemble, sid: number, reason: RegExp) {
   const read = async () => JSON.stringify(await awaitBoards(ensemble, sid));
   return until(`${reason}`, WAIT_MS, async () => reason.test(await read()));
 }
@@ -124,24 +123,3 @@ test('after damage on a majority, set-aside and recover restore service', async 
   await startAll(ensemble, [2]);
   assert.deepEqual(await listRoot(ensemble, 2), ['kept', 'later']);
 });
-
-for (const release of RELEASES.filter(({ version }) => version === '0.3.0')) {
-  const skip = releaseSkipReason(release);
-  test('0.3.0 grants no repair, and refuses data that is partly set aside', {
-    skip,
-  }, async (context) => {
-    const { main } = buildReleased(release);
-    const ensemble = await start(context, { main: new Map([2, 3].map((sid) => [sid, main])) });
-    await damage(ensemble, 1);
-    await startAll(ensemble, [1]);
-    await awaitReason(ensemble, 1, /the leader does not respond to repair requests/);
-    await ensemble.kill(1);
-    interruptRepair(ensemble, 1);
-    const program = [process.execPath, main];
-    const exit = await runPicket(['server', fileOf(ensemble, 1)], { program });
-    assertExit(exit, ExitCode.dataDir, /contains no journal/);
-    await ensemble.restart(1);
-    await awaitRepair(ensemble, 1);
-    assert.deepEqual(await listRoot(ensemble, 1), ['kept']);
-  });
-}

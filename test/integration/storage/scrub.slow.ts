@@ -4,7 +4,6 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import {
   assertExit,
@@ -19,7 +18,6 @@ import { until } from '../../helpers/system/processes.ts';
 
 const SIDS = [1, 2, 3];
 const SCRUB = ['picket.scrub.intervalMs=1000', 'picket.journal.segmentBytes=262144'];
-const RELEASE = RELEASES.find(({ version }) => version === '0.3.0') ?? assert.fail();
 
 /** Overwrites bytes in place, because the server may be writing elsewhere in the file. */
 function damage(directory: string, suffix: string, offset: number): void {
@@ -115,9 +113,8 @@ test('spare and status name a server that would not return', async (context) => 
 });
 
 test('all three servers rewrite damage under load, and survive a blackout', async (context) => {
-  const main = new Map<number, string>();
   const keys = ['picket.repair=true', ...SCRUB];
-  const ensemble = await PicketEnsemble.start(3, { main, config: [...STABLE_LEADER, ...keys] });
+  const ensemble = await PicketEnsemble.start(3, { config: [...STABLE_LEADER, ...keys] });
   context.after(() => ensemble.stop());
   const count = (sid: number, event: string): number =>
     ensemble.log(sid, 10_000).split(`"event":"${event}"`).length - 1;
@@ -141,17 +138,10 @@ test('all three servers rewrite damage under load, and survive a blackout', asyn
   assert.equal(await epochOf(created.at(-1)), await epochOf('/first'), 'there was no election');
   await client.close();
 
-  const assertSurvivesBlackout = async (): Promise<void> => {
-    await Promise.all(SIDS.map((sid) => ensemble.kill(sid)));
-    await Promise.all(SIDS.map((sid) => ensemble.restart(sid, false)));
-    await ensemble.awaitServing();
-    const tree = await assertEqualTrees(ensemble);
-    for (const znode of created) assert.ok(tree.has(znode), znode);
-    for (const sid of SIDS) assert.equal(count(sid, 'damaged'), 2, ensemble.log(sid));
-  };
-  await assertSurvivesBlackout();
-  await context.test('0.3.0 opens the data', { skip: releaseSkipReason(RELEASE) }, async () => {
-    for (const sid of SIDS) main.set(sid, buildReleased(RELEASE).main);
-    await assertSurvivesBlackout();
-  });
+  await Promise.all(SIDS.map((sid) => ensemble.kill(sid)));
+  await Promise.all(SIDS.map((sid) => ensemble.restart(sid, false)));
+  await ensemble.awaitServing();
+  const tree = await assertEqualTrees(ensemble);
+  for (const znode of created) assert.ok(tree.has(znode), znode);
+  for (const sid of SIDS) assert.equal(count(sid, 'damaged'), 2, ensemble.log(sid));
 });

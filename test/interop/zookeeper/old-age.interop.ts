@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { connect } from '../../../node/client/library/index.ts';
 import { INT32_MAX, importForEach, writeAgedData } from '../../helpers/apache/aged-data.ts';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { interopTest, startKazoo, withEnsemble } from '../../helpers/interop/harness.ts';
 import { type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
 import { claimMembers, PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -20,8 +20,9 @@ interopTest(
   ['zookeeper', 'kazoo'],
   async () => {
     const members = await claimMembers(2, 2);
-    const release = RELEASES.at(-1) ?? assert.fail();
-    const main = new Map(releaseSkipReason(release) ? [] : [[2, buildReleased(release).main]]);
+    const main = new Map(
+      releaseSkipReason(LAST_RELEASE) ? [] : [[2, buildReleased(LAST_RELEASE).main]],
+    );
     const dataDirs = await importForEach(writeAgedData(ZNODES), [2, 3]);
     const options = { foreign: members, dataDirs: [writeAgedData(ZNODES)], wait: false };
     await withEnsemble(ApacheEnsemble.start(1, options), async (apache) => {

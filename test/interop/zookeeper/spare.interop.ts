@@ -1,15 +1,11 @@
 /**
- * `picket spare` during a migration or an upgrade. ZooKeeper and Picket 0.1.0 cannot report whether
- * a board is safe to take down, so each server is queried individually.
+ * `picket spare` during a migration or an upgrade. ZooKeeper cannot report whether a board is safe
+ * to take down, so each server is queried individually.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
-import {
-  buildReleased,
-  RELEASES_TO_RUN,
-  releaseSkipReason,
-} from '../../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { picketSpare, spareJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
@@ -60,26 +56,24 @@ if (!onApache) {
   );
 }
 
-for (const release of RELEASES_TO_RUN) {
-  test(`picket spare with servers of ${release.version}, one of which is the leader`, {
-    skip: releaseSkipReason(release) ?? false,
-  }, async () => {
-    const released = buildReleased(release);
-    const ensemble = await PicketEnsemble.start(3, {
-      main: new Map([1, 2].map((sid) => [sid, released.main])),
-      clientAddresses: true,
-      config: [...STABLE_LEADER, 'picket.trial=true'],
-    });
-    try {
-      await until('a released server to be the leader', WAIT_MS, async () => {
-        const leader = await awaitLeader(ensemble);
-        if (leader !== 3) return true;
-        await ensemble.kill(leader, 'SIGUSR2');
-        return false;
-      });
-      await testLosingOne(ensemble, 3 - (await awaitLeader(ensemble)));
-    } finally {
-      await ensemble.stop();
-    }
+test(`picket spare with servers of ${LAST_RELEASE.version}, one of which is the leader`, {
+  skip: releaseSkipReason(LAST_RELEASE) ?? false,
+}, async () => {
+  const released = buildReleased(LAST_RELEASE);
+  const ensemble = await PicketEnsemble.start(3, {
+    main: new Map([1, 2].map((sid) => [sid, released.main])),
+    clientAddresses: true,
+    config: [...STABLE_LEADER, 'picket.trial=true'],
   });
-}
+  try {
+    await until('a released server to be the leader', WAIT_MS, async () => {
+      const leader = await awaitLeader(ensemble);
+      if (leader !== 3) return true;
+      await ensemble.kill(leader, 'SIGUSR2');
+      return false;
+    });
+    await testLosingOne(ensemble, 3 - (await awaitLeader(ensemble)));
+  } finally {
+    await ensemble.stop();
+  }
+});

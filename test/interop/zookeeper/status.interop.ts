@@ -1,16 +1,12 @@
 /**
- * `picket status` during a migration or an upgrade. ZooKeeper and Picket 0.1.0 servers do not
- * report board health, but must still be counted.
+ * `picket status` during a migration or an upgrade. ZooKeeper servers do not report board health,
+ * but must still be counted.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
-import {
-  buildReleased,
-  RELEASES_TO_RUN,
-  releaseSkipReason,
-} from '../../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
@@ -86,37 +82,32 @@ function rolesOf(boards: readonly { role: string | null }[]): (string | null)[] 
   return boards.map(({ role }) => role);
 }
 
-for (const release of RELEASES_TO_RUN) {
-  test(`picket status with a ${release.version} server in the ensemble`, {
-    skip: releaseSkipReason(release) ?? false,
-  }, async () => {
-    const released = buildReleased(release);
-    const reportsBoard = release.version !== '0.1.0';
-    const ensemble = await PicketEnsemble.start(3, {
-      main: new Map([[3, released.main]]),
-      clientAddresses: true,
-      config: [...STABLE_LEADER, 'picket.trial=true'],
-    });
-    try {
-      for (const isOldLeading of [true, false]) {
-        await until('the intended server to lead', WAIT_MS, async () => {
-          const leader = await awaitLeader(ensemble);
-          if ((leader === 3) === isOldLeading) return true;
-          await ensemble.kill(leader, 'SIGUSR2');
-          return false;
-        });
-        await until('the ensemble to be healthy', WAIT_MS, async () => {
-          const { code, mayFail, boards } = await statusJson(ensemble.server(1).clientPort);
-          const [first, , old] = boards;
-          const isOldAsExpected = old?.health === (reportsBoard ? 'sound' : null);
-          return code === 0 && mayFail === 1 && first?.health === 'sound' && isOldAsExpected;
-        });
-      }
-      const { code, output } = await picketStatus(ensemble.server(3).clientPort);
-      assert.equal(code, reportsBoard ? 0 : 32, output);
-      if (!reportsBoard) assert.match(output, / runs Picket 0\.1\.0\.$/m);
-    } finally {
-      await ensemble.stop();
-    }
+test(`picket status with a ${LAST_RELEASE.version} server in the ensemble`, {
+  skip: releaseSkipReason(LAST_RELEASE) ?? false,
+}, async () => {
+  const released = buildReleased(LAST_RELEASE);
+  const ensemble = await PicketEnsemble.start(3, {
+    main: new Map([[3, released.main]]),
+    clientAddresses: true,
+    config: [...STABLE_LEADER, 'picket.trial=true'],
   });
-}
+  try {
+    for (const isOldLeading of [true, false]) {
+      await until('the intended server to lead', WAIT_MS, async () => {
+        const leader = await awaitLeader(ensemble);
+        if ((leader === 3) === isOldLeading) return true;
+        await ensemble.kill(leader, 'SIGUSR2');
+        return false;
+      });
+      await until('the ensemble to be healthy', WAIT_MS, async () => {
+        const { code, mayFail, boards } = await statusJson(ensemble.server(1).clientPort);
+        const [first, , old] = boards;
+        return code === 0 && mayFail === 1 && first?.health === 'sound' && old?.health === 'sound';
+      });
+    }
+    const { code, output } = await picketStatus(ensemble.server(3).clientPort);
+    assert.equal(code, 0, output);
+  } finally {
+    await ensemble.stop();
+  }
+});

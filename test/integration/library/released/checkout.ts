@@ -1,5 +1,3 @@
-/** A release's tests, helpers and manual, with today's package in place of its own. */
-import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Release } from '../../../helpers/apache/released.ts';
@@ -25,23 +23,14 @@ export async function checkOutWithTodaysPackage({ commit }: Release): Promise<st
   // The helpers need the release's internal modules, such as its wire format.
   for (const source of sources) compile(path.join(root, source), compiled(source));
   await unpackTodaysPackage(root);
-  const library = sources.find((it) => /^node\/(client\/)?library\/index\.ts$/.test(it));
-  fs.writeFileSync(compiled(library ?? assert.fail('no library')), "export * from 'picket-zk';\n");
+  fs.writeFileSync(compiled('node/client/library/index.ts'), "export * from 'picket-zk';\n");
   fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(root, 'node_modules'));
   return sources.filter((it) => LIBRARY_TEST.test(it)).map(compiled);
 }
 
 function compile(source: string, target: string): void {
-  const text = fs.readFileSync(source, 'utf8');
-  const code = compileModule(source.endsWith('client-link.ts') ? tolerateProbes(text) : text);
   fs.mkdirSync(path.dirname(target), { recursive: true });
-  fs.writeFileSync(target, code);
-}
-
-/** Up to 0.4.0, the tests' proxy takes `srvr` for a frame length. It now closes such connections. */
-function tolerateProbes(proxy: string): string {
-  const word = "chunk.toString('latin1')";
-  return proxy.replace(`${word} === 'isro'`, `['isro', 'srvr'].includes(${word})`);
+  fs.writeFileSync(target, compileModule(fs.readFileSync(source, 'utf8')));
 }
 
 async function unpackTodaysPackage(root: string): Promise<void> {
