@@ -7,15 +7,44 @@ _PLAIN = str.maketrans({
     **dict.fromkeys('\xad\u200b\u200e\u200f\u2060\ufeff'),
     **{chr(full_width): chr(full_width - 0xfee0) for full_width in range(0xff01, 0xff5f)},
 })
+_COMMENT = re.compile(r'(?ms)^[ \t\f]*[#!][^\n]*|((?:\\.|[^\n])+)')
+_ZEROS = ('zero bytes',
+          'it may be UTF-16 without a byte-order mark: remove them, or save it as UTF-8')
+_NOT_UTF8 = ('text that is not UTF-8',
+             'save it as UTF-8, or convert it with iconv -f latin1 -t utf-8')
+_NOT_UTF16 = ('text that is not UTF-16',
+              'if it was appended with >>, retype it in an editor, and end it with a line break')
+
+
+class Undecodable(ValueError):
+    """The text follows the name of the file: the line, and what to do."""
 
 
 def decode(data: bytes) -> str:
-    """UTF-16 or UTF-8 where the bytes are that, else Latin-1."""
+    """As `decodeFile` in node/common/config/text-file.ts, which explains each rule."""
+    is_utf16 = data[:2] in (b'\xff\xfe', b'\xfe\xff')
+    decoded = data.decode('utf-16' if is_utf16 else 'utf-8', 'replace')
+    text = _normalized(decoded)
+    significant = _COMMENT.sub(r'\1', text)
+    _refuse_at(text, text.find('\0'), _ZEROS)
+    if is_utf16:
+        _refuse_at(significant, significant.find('\ufffd'), _NOT_UTF16)
+        ends_in_bytes = re.search(rb'\n\Z|[ -~]{6}', data[-6:])
+        if len(data) % 2 or (ends_in_bytes and not text.endswith('\n')):
+            _refuse_at(text, len(text), _NOT_UTF16)
+    elif decoded.encode() != data:
+        _refuse_at(significant, significant.find('\ufffd'), _NOT_UTF8)
+        if not significant.isascii():
+            _refuse_at(text, text.find('\ufffd'), _NOT_UTF8)
+    return text
+
+
+def decode_secret(data: bytes) -> str:
+    """Also takes Latin-1 and UTF-16 without a mark, because a secret in use must never change."""
     try:
-        text = data.decode(_utf16_of(data) or 'utf-8')
+        return _normalized(data.decode(_utf16_of(data) or 'utf-8'))
     except UnicodeDecodeError:
-        text = data.removeprefix(b'\xef\xbb\xbf').decode('latin-1')
-    return re.sub('(?m)^\ufeff+', '', re.sub(r'\r\n?', '\n', text))
+        return _normalized(data.removeprefix(b'\xef\xbb\xbf').decode('latin-1'))
 
 
 def plain(text: str) -> str:
@@ -30,10 +59,20 @@ def sid_in(myid: bytes) -> Optional[int]:
 
 
 def copy_of_key(key: str) -> str:
-    """What to write so that a peer of any version reads the same secret as from `key`."""
+    """What to write so that a peer reads the same secret as from `key`."""
     first = key.partition('\n')[0].removesuffix('\r')
     # UTF-16 and binary files must not be cut, nor one whose first line is blank.
     return f'{first}\n' if first.strip() and first.isprintable() else key
+
+
+def _normalized(text: str) -> str:
+    return re.sub('(?m)^\ufeff+', '', re.sub(r'\r\n?', '\n', text))
+
+
+def _refuse_at(text: str, offset: int, reason: tuple[str, str]) -> None:
+    if offset >= 0:
+        line = text.count('\n', 0, offset) + 1
+        raise Undecodable(f'has {reason[0]} on line {line}; {reason[1]}')
 
 
 def _utf16_of(data: bytes) -> Optional[str]:

@@ -8,7 +8,7 @@
  * password.
  */
 import type { SaslLogin, SaslUsers } from '../formats/digest-md5.ts';
-import { readTextFile, TextFileError } from './text-file.ts';
+import { decodeFile, readFileBytes, TextFileError } from './text-file.ts';
 
 export const JAAS_BYTES_MAX = 256 * 1024;
 
@@ -24,13 +24,20 @@ export class JaasError extends Error {
   }
 }
 
-/** Throws JaasError. */
-export function readJaasFile(file: string): JaasFile {
+/** Reads the file, unless its `content` is given. Throws JaasError. */
+export function readJaasFile(file: string, content?: Buffer | string): JaasFile {
   try {
-    return new JaasFile(file, readTextFile(file, JAAS_BYTES_MAX).text);
+    const source = content ?? readFileBytes(file, JAAS_BYTES_MAX);
+    return new JaasFile(file, decodeFile(file, source, stripJaasComments));
   } catch (error) {
     throw error instanceof TextFileError ? new JaasError(error.message, error.code) : error;
   }
+}
+
+export function stripJaasComments(text: string): string {
+  return text.replace(new RegExp(TOKEN, 'gsuy'), (token) =>
+    token.startsWith('/') ? token.replace(/[^\n]/g, '') : token,
+  );
 }
 
 /** The constructor and all methods but `has` throw JaasError. */

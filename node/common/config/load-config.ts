@@ -43,16 +43,17 @@ import {
   type ParsedMembership,
   readMembership,
 } from './membership.ts';
-import { type Machine, type OwnSid, type ReadText, readOwnSid } from './my-id.ts';
+import { type Machine, type OwnSid, readOwnSid } from './my-id.ts';
 import { Password } from './password.ts';
 import type { PeerConfig, ServerSpec } from './peer-config.ts';
 import { checkSecrets } from './secret-checks.ts';
 import { Findings, Settings } from './settings.ts';
 import {
+  decodeFile,
   findWithExtension,
+  type ReadText,
+  readBytesIfExists,
   readFileBytes,
-  readTextFile,
-  readTextIfExists,
   TextFileError,
 } from './text-file.ts';
 import { checkUnits } from './units.ts';
@@ -87,7 +88,7 @@ export function loadConfigFile(
 /** Throws ConfigError. */
 export function readConfigText(file: string, readText?: ReadText): string {
   try {
-    return readRequiredText(file, readText);
+    return decodeFile(file, readRequired(file, readText));
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     const isMissing = error.code === 'ENOENT' && findWithExtension(file) === undefined;
@@ -127,7 +128,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     reconfigEnabled && multiAddressEnabled
       ? membership.servers
       : membership.servers.map(withFirstAddress);
-  const machine = { readText: readTextIfExists, ...options };
+  const machine = { readText: readBytesIfExists, ...options };
   const ownSid = readOwnSid(settings, membership, dataDir, machine);
   const sid = typeof ownSid === 'number' ? ownSid : 1;
   const mqtt = readMqtt(settings, keys);
@@ -218,11 +219,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   const isRemoteCheck = ownSid === 'elsewhere';
   const bindsToOwnHost = isReplicated && !config.quorumListenOnAllIps;
   checkHosts(membership, self?.sid, (it) => isRemoteCheck || (it === ownSid && bindsToOwnHost));
-  checkSecrets(settings, config, isRemoteCheck, (file) => {
-    return readText === undefined
-      ? readFileBytes(file)
-      : Buffer.from(readRequiredText(file, readText));
-  });
+  checkSecrets(settings, config, isRemoteCheck, (it) => Buffer.from(readRequired(it, readText)));
   checkJaasFile(settings, { isRemoteCheck, readText }, [
     (jaas) => checkSaslUsers(settings, config, jaas),
     (jaas) => checkQuorumJaas(config, jaas),
@@ -243,10 +240,10 @@ function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ParsedMembers
 }
 
 /** Throws TextFileError. */
-function readRequiredText(file: string, readText: ReadText | undefined): string {
-  const text = readText === undefined ? readTextFile(file).text : readText(file);
-  if (text === undefined) throw new TextFileError(file, 'does not exist', 'ENOENT');
-  return text;
+function readRequired(file: string, readText: ReadText = readFileBytes): Buffer | string {
+  const content = readText(file);
+  if (content === undefined) throw new TextFileError(file, 'does not exist', 'ENOENT');
+  return content;
 }
 
 /** Server lines are either in zoo.cfg or in the dynamicConfigFile, never in both. */
@@ -263,7 +260,7 @@ function readEnsemble(
   }
   let dynamic: Settings;
   try {
-    dynamic = new Settings(file, readRequiredText(file, readText), findings);
+    dynamic = new Settings(file, decodeFile(file, readRequired(file, readText)), findings);
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     settings.problem('dynamicConfigFile', `${error.reason}; it must contain the server lines`);

@@ -11,10 +11,13 @@ import type { ParsedMembership } from './membership.ts';
 import { detectNearMiss } from './near-misses.ts';
 import type { Settings } from './settings.ts';
 import { extractMyId, parseSid, SID_RANGE } from './sid.ts';
-import { DENIED_REASON, findWithExtension, TextFileError } from './text-file.ts';
-
-/** Returns the text of a file, or undefined if it does not exist. May throw TextFileError. */
-export type ReadText = (file: string) => string | undefined;
+import {
+  DENIED_REASON,
+  decodeFile,
+  findWithExtension,
+  type ReadText,
+  TextFileError,
+} from './text-file.ts';
 
 export interface Machine {
   readonly readText: ReadText;
@@ -60,14 +63,15 @@ export function readOwnSid(
 
 /** Returns the sid, an error message, or undefined if the file does not exist. */
 export function readMyId(file: string, readText: ReadText): number | string | undefined {
-  let text: string | undefined;
+  let text: string;
   try {
-    text = readText(file);
+    const content = readText(file);
+    if (content === undefined) return undefined;
+    text = decodeFile(file, content);
   } catch (error) {
     if (error instanceof TextFileError) return `${file}: ${error.reason}`;
     throw error;
   }
-  if (text === undefined) return undefined;
   const value = extractMyId(text).slice(0, 40);
   const description = value === '' ? 'is empty' : `contains "${value}"`;
   const remedy =

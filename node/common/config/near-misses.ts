@@ -4,7 +4,6 @@
  * Windows or shell paths. The value is never corrected, because a server may already have data
  * under that exact name.
  */
-import { isUtf8 } from 'node:buffer';
 import process from 'node:process';
 import { hasTrait } from './keys/key-traits.ts';
 import type { Property } from './properties.ts';
@@ -66,11 +65,6 @@ export function detectWindowsPath(key: string, rawValue: string): string | undef
 }
 
 function detectPathNearMiss(value: string): string | undefined {
-  // A single Latin-1 byte, even in a comment, causes the whole file to be read as Latin-1.
-  const bytes = Buffer.from(value, 'latin1');
-  if (bytes.toString('latin1') === value && isUtf8(bytes) && bytes.toString() !== value) {
-    return `the file mixes UTF-8 and Latin-1; did you mean ${bytes}? If so, save it all as UTF-8`;
-  }
   if (value.startsWith('~')) {
     return 'only a shell expands ~ to the home directory; write the full path';
   }

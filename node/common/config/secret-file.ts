@@ -4,19 +4,15 @@
  */
 
 import { helpCommand } from '../formats/command-text.ts';
-import {
-  decodeText,
-  detectNonTextFormat,
-  normalizePunctuation,
-  readFileBytes,
-  TextFileError,
-} from './text-file.ts';
+import { decodeSecret } from './secret-text.ts';
+import { normalizePunctuation, readFileBytes, TextFileError } from './text-file.ts';
 
 const SECRET_BYTES_MAX = 4096;
 
 /** First lines that are the same in many files, or published. */
 const PUBLIC_LINES: ReadonlyArray<readonly [RegExp, string]> = [
   [/^-{4,} ?BEGIN [A-Z\d ]+-+$|^PuTTY-User-Key-File|^Private-Key:|^<\?xml/, 'a header'],
+  [/^(\{\\rtf|%PDF-)|^<(!doctype )?html/i, 'the header of a document'],
   [/^\$ANSIBLE_VAULT;/, 'the header of an encrypted Ansible vault'],
   [/^version https:\/\/git-lfs/, 'a Git LFS pointer'],
   [/^(ssh|ecdsa)-[\w-]+ /, 'a public key'],
@@ -124,8 +120,8 @@ export function readSecret(
   const hasValidLength = (text: string): boolean =>
     Buffer.byteLength(text) >= bytesMin && Buffer.byteLength(text) <= SECRET_BYTES_MAX;
   const verbatim = bytes.toString('utf8').split(/\r?\n/, 1)[0] ?? '';
-  const [line = '', ...rest] = decodeText(bytes)
-    .text.split('\n')
+  const [line = '', ...rest] = decodeSecret(bytes)
+    .split('\n')
     .filter((it) => it.trim() !== '');
   const text = line.trim();
   const isText = !/[^\P{Cc}\t\x80-\x9f]/u.test(text);
@@ -159,8 +155,6 @@ export function readSecret(
 }
 
 function describePublicLine(text: string, hasMoreLines: boolean): string | undefined {
-  const format = detectNonTextFormat(text);
-  if (format !== undefined) return `the header of ${format} instead of plain text`;
   const known = PUBLIC_LINES.find(([pattern]) => pattern.test(text))?.[1];
   return known ?? (hasMoreLines && /^[#;[]|\s|:$|^\W+$/.test(text) ? 'a title' : undefined);
 }

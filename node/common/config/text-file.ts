@@ -1,10 +1,10 @@
 /**
- * Reads all hand-written files: zoo.cfg, myid, passwords, keys and scenarios. UTF-8, UTF-16 and
- * Latin-1 all decode to the same text, with or without a byte-order mark and with any line endings.
- * A file that is not plain text is rejected with the reason.
+ * Reads hand-written files, such as zoo.cfg, myid and scenarios. They are UTF-8, or UTF-16 with a
+ * byte-order mark, and have any line endings. Only comments may be in another encoding.
  */
 import { isUtf8 } from 'node:buffer';
 import fs from 'node:fs';
+import { getBOMEncoding, legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { errorCode } from '../../core/system-error.ts';
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -13,11 +13,29 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024;
 export const DENIED_REASON =
   'cannot be read (EACCES); run commands with sudo, and a server as a user with access';
 
-export interface DecodedText {
-  /** Line endings are normalized to \n, preserving line numbers. Byte-order marks are removed. */
-  readonly text: string;
-  readonly encoding: 'UTF-8' | 'UTF-16' | 'Latin-1';
-}
+const ZEROS = [
+  'zero bytes',
+  'it may be UTF-16 without a byte-order mark: remove them, or save it as UTF-8',
+] as const;
+const NOT_UTF8 = [
+  'text that is not UTF-8',
+  'save it as UTF-8, or convert it with iconv -f latin1 -t utf-8',
+] as const;
+const NOT_UTF16 = [
+  'text that is not UTF-16',
+  'if it was appended with >>, retype it in an editor, and end it with a line break',
+] as const;
+
+/** Returns a file's bytes or text, or undefined if it does not exist. May throw TextFileError. */
+export type ReadText = (file: string) => Buffer | string | undefined;
+
+/** Removes the comments of a format from a text, but none of its line breaks. */
+export type StripComments = (text: string) => string;
+
+export const NO_COMMENTS: StripComments = (text) => text;
+/** As in zoo.cfg, where a line after a backslash continues a value. */
+const LINE_COMMENTS: StripComments = (text) =>
+  text.replace(/^[ \t\f]*[#!][^\n]*|((?:\\.|[^\n])+)/gms, '$1');
 
 export class TextFileError extends Error {
   override readonly name = 'TextFileError';
@@ -34,16 +52,18 @@ export class TextFileError extends Error {
 }
 
 /** Throws TextFileError. */
-export function readTextFile(file: string, bytesMax = FILE_BYTES_MAX): DecodedText {
-  const decoded = decodeText(readFileBytes(file, bytesMax));
-  const format = detectNonTextFormat(decoded.text);
-  if (format === undefined) return decoded;
-  throw new TextFileError(file, `is ${format}; save it as plain text (UTF-8)`);
+export function readTextFile(file: string, bytesMax?: number, strip?: StripComments): string {
+  return decodeFile(file, readFileBytes(file, bytesMax), strip);
 }
 
 /** Returns undefined if the file does not exist. Throws TextFileError. */
 export function readTextIfExists(file: string): string | undefined {
-  return fs.existsSync(file) ? readTextFile(file).text : undefined;
+  return fs.existsSync(file) ? readTextFile(file) : undefined;
+}
+
+/** Returns undefined if the file does not exist. Throws TextFileError. */
+export function readBytesIfExists(file: string): Buffer | undefined {
+  return fs.existsSync(file) ? readFileBytes(file) : undefined;
 }
 
 /** Stops at the size limit, so an endless device file is rejected too. */
@@ -85,67 +105,58 @@ export function findWithExtension(file: string): string | undefined {
     .find((it) => fs.existsSync(it));
 }
 
-/** Never fails: as in Java, bytes that are neither UTF-16 nor valid UTF-8 are read as Latin-1. */
-export function decodeText(bytes: Uint8Array): DecodedText {
-  const [decoded, encoding] = decode(Buffer.from(bytes));
-  // Files that were joined with `cat` also have byte-order marks at the start of later lines.
-  const text = decoded.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '');
-  return { text, encoding };
-}
-
-function decode(bytes: Buffer): [string, DecodedText['encoding']] {
-  const original = stripAppendedLines(bytes);
-  const order = detectUtf16Order(original);
-  if (order !== undefined) {
-    const text = (order === 'big' ? original.swap16() : original).toString('utf16le');
-    return [text + bytes.toString('utf8', original.length), 'UTF-16'];
+/** A string is already decoded. `firstLine` is for a part of a stream. Throws TextFileError. */
+export function decodeFile(
+  file: string,
+  content: Buffer | string,
+  strip = LINE_COMMENTS,
+  firstLine = 1,
+): string {
+  if (typeof content === 'string') return content;
+  const text = decodeText(content);
+  const refuseAt = (index: number, [problem, remedy]: readonly [string, string]): void => {
+    if (index < 0) return;
+    throw new TextFileError(file, `has ${problem} on line ${firstLine + index}; ${remedy}`);
+  };
+  refuseAt(findLine(text, '\0'), ZEROS);
+  if (isUtf16(content)) {
+    refuseAt(findLine(strip(text), '\ufffd'), NOT_UTF16);
+    // What `echo >>` appends may decode without an error, but to other characters on one line.
+    const endsInBytes = /\n$|[ -~]{6}/.test(content.subarray(-6).toString('latin1'));
+    if (content.length % 2 === 1 || (endsInBytes && !text.endsWith('\n')))
+      refuseAt(text.split('\n').length - 1, NOT_UTF16);
+  } else if (!isUtf8(content)) {
+    const significant = strip(text);
+    refuseAt(findLine(significant, '\ufffd'), NOT_UTF8);
+    // Beside an invalid comment, the bytes of "ü" may also mean "Ã¼", which is another path.
+    if (/\P{ASCII}/u.test(significant)) refuseAt(findLine(text, '\ufffd'), NOT_UTF8);
   }
-  if (isUtf8(bytes)) return [bytes.toString('utf8'), 'UTF-8'];
-  return [bytes.toString('latin1').replace(/^\xef\xbb\xbf/, '\ufeff'), 'Latin-1'];
+  return text;
 }
 
-/**
- * Strips UTF-8 lines that `echo key=value >>` appended to a UTF-16 file. They are recognized by
- * having no zero bytes.
- */
-function stripAppendedLines(bytes: Buffer): Buffer {
-  const end = 2 * Math.ceil((bytes.lastIndexOf(0) + 1) / 2);
-  const rest = bytes.subarray(end);
-  const isLines = end > 0 && rest.at(-1) === 0x0a && isUtf8(rest);
-  return isLines && (rest.length % 2 === 1 || rest.includes('=')) ? bytes.subarray(0, end) : bytes;
+/** The Encoding Standard's "decode". Invalid bytes become U+FFFD, which `decodeFile` checks. */
+export function decodeText(bytes: Uint8Array): string {
+  return normalizeLines(legacyHookDecode(bytes));
 }
 
-/** Without a byte-order mark, detects UTF-16 by the zero byte in every ASCII character. */
-function detectUtf16Order(bytes: Buffer): 'little' | 'big' | undefined {
-  if (bytes.length === 0 || bytes.length % 2 === 1) return undefined;
-  if (bytes.readUInt16LE(0) === 0xfeff) return 'little';
-  if (bytes.readUInt16BE(0) === 0xfeff) return 'big';
-  // A file that starts as ASCII is not UTF-16, however much UTF-16 was appended to it.
-  if (/^[\s!-~]{8}/.test(bytes.toString('latin1', 0, 8))) return undefined;
-  let balance = 0;
-  for (let at = 0; at < bytes.length; at += 2) {
-    balance += Number(bytes[at + 1] === 0) - Number(bytes[at] === 0);
-  }
-  if (Math.abs(balance) <= bytes.length / 4) return undefined;
-  return balance > 0 ? 'little' : 'big';
+/** Files that were joined with `cat` have byte-order marks at the start of later lines. */
+export function normalizeLines(text: string): string {
+  return text.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '');
 }
 
-/** Describes the format of a file that is not plain text. */
-export function detectNonTextFormat(text: string): string | undefined {
-  if (text.startsWith('{\\rtf')) return 'rich text (RTF)';
-  if (text.startsWith('PK\x03\x04')) return 'an office document or a ZIP archive';
-  if (text.startsWith('%PDF-')) return 'a PDF document';
-  if (/^\s*<(!doctype html|html)/i.test(text)) return 'a web page';
-  // Check only the first line: zero bytes further on may come from a power cut in an otherwise
-  // valid file.
-  if (/^[^\n]*\0/.test(text)) return 'binary data or UTF-32';
-  return undefined;
+export function isUtf16(bytes: Uint8Array): boolean {
+  return getBOMEncoding(bytes)?.startsWith('utf-16') ?? false;
+}
+
+/** Counts from 0, and returns -1 if no line has the character. */
+function findLine(text: string, char: string): number {
+  return text.split('\n').findIndex((line) => line.includes(char));
 }
 
 /**
  * Replaces typographic dashes, quotes and spaces with ASCII, and drops invisible characters. Use it
  * for options, keys and numbers, never for paths, secrets or data. \x91 to \x97 are Windows-1252
- * quotes and dashes in a file that was read as Latin-1.
+ * quotes and dashes in a file that was converted as Latin-1.
  */
 export function normalizePunctuation(text: string): string {
   return text

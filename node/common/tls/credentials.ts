@@ -11,7 +11,8 @@ import type { Log } from '../../core/log-sink.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { locationKey, type StoreConfig, type TlsConfig } from '../config/keys/tls-keys.ts';
-import { decodeText, readFileBytes, TextFileError } from '../config/text-file.ts';
+import { decodeSecret } from '../config/secret-text.ts';
+import { readFileBytes, TextFileError } from '../config/text-file.ts';
 import { contextOptions } from './context-options.ts';
 import { FormatError } from './der.ts';
 import { recordExpiry } from './expiry.ts';
@@ -223,16 +224,16 @@ function readStoreFile(store: StoreConfig, isKeyStore: boolean): Buffer {
   const read = (file: string): Buffer => readFile(locationKey(store), file, STORE_BYTES_MAX);
   const bytes = read(store.location);
   if (!isKeyStore) return bytes;
-  const { text } = decodeText(bytes);
+  const text = decodeSecret(bytes);
   const other = findOtherHalf(store.location, text);
-  return other === undefined ? bytes : Buffer.from(`${text}\n${decodeText(read(other)).text}`);
+  return other === undefined ? bytes : Buffer.from(`${text}\n${decodeSecret(read(other))}`);
 }
 
 /** As in ZooKeeper, only one final newline is removed. */
 function readPassword({ key, password, passwordPath }: StoreConfig): string {
   if (passwordPath === undefined) return password?.reveal() ?? '';
   const bytes = readFile(`${key}.passwordPath`, passwordPath, PASSWORD_BYTES_MAX);
-  return decodeText(bytes).text.replace(/\n$/, '');
+  return decodeSecret(bytes).replace(/\n$/, '');
 }
 
 function readFile(key: string, file: string, bytesMax: number): Buffer {

@@ -36,7 +36,7 @@ type Contents = Readonly<Record<StartFile, string | undefined>>;
 function readContents(config: PeerConfig): Contents {
   const readKey = (file: string): string => readSecret(file, CLUSTER_KEY).text;
   return {
-    config: readIfFile(config.file, (file) => readTextFile(file).text),
+    config: readIfFile(config.file, (file) => readTextFile(file)),
     clusterKey: readIfFile(config.clusterKeyFile, readKey),
     secondClusterKey: readIfFile(config.secondClusterKeyFile, readKey),
     peerLogins: readIfFile(config.sasl.jaasFile, (file) => readPeerLogins(file, config)),

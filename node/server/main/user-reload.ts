@@ -63,7 +63,7 @@ export class UserReload {
   /** Resolves to the reason why the previous users stay, or to an empty string. */
   private async reload(): Promise<string> {
     const { file, sasl } = this.config;
-    const text = (isFile(file) && attempt(() => readTextFile(file).text)) || '';
+    const text = (isFile(file) && attempt(() => readTextFile(file))) || '';
     const named = readSasl(new Settings(file, text, new Findings())).jaasFile;
     if (named !== undefined)
       this.config = {

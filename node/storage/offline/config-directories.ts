@@ -7,7 +7,7 @@ import path from 'node:path';
 import { ConfigError, WHOLE_FILE_KEY } from '../../common/config/config-error.ts';
 import { detectNearMiss } from '../../common/config/near-misses.ts';
 import { type Property, parseProperties } from '../../common/config/properties.ts';
-import { decodeText } from '../../common/config/text-file.ts';
+import { decodeFile, TextFileError } from '../../common/config/text-file.ts';
 import { explainDirectoryError } from '../log/errors.ts';
 import type { DataDirs } from '../log/layout.ts';
 
@@ -59,8 +59,13 @@ export function listsServers(location: string): boolean {
 
 function readProperties(file: string): Map<string, Property> {
   if (fs.statSync(file).size > CONFIG_BYTES_MAX) return new Map();
-  const { entries } = parseProperties(decodeText(fs.readFileSync(file)).text);
-  return new Map(entries.map((it) => [it.key, it]));
+  try {
+    const { entries } = parseProperties(decodeFile(file, fs.readFileSync(file)));
+    return new Map(entries.map((it) => [it.key, it]));
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error;
+    throw new ConfigError([{ ...WHOLE_FILE, file, message: error.reason }]);
+  }
 }
 
 /** Location of a problem that concerns the whole file. */

@@ -1,5 +1,10 @@
 /** Encodes a text in each of the forms in which editors and shells save files. */
 
+/** The forms for a file that is not a secret. */
+export function encodeAsText(text: string): Map<string, Buffer> {
+  return new Map([...encodeInAllForms(text)].filter(([it]) => !/without a mark|Latin-1/.test(it)));
+}
+
 /** Maps the name of each form to its bytes. The lines of `text` must end in \n. */
 export function encodeInAllForms(text: string): Map<string, Buffer> {
   const crlfText = text.replaceAll('\n', '\r\n');

@@ -76,6 +76,13 @@ test('runs commands from a file saved by Notepad', async () => {
   }
 });
 
+test('stops at a line that is not UTF-8, instead of storing a guess', async () => {
+  const output = await shell(Buffer.from('create /l1\ncreate /l2 Küche\ncreate /l3\n', 'latin1'));
+  assert.match(output, /Created \/l1\n/);
+  assert.match(output, /standard input has text that is not UTF-8 on line 2/);
+  assert.doesNotMatch(output, /Created \/l[23]/);
+});
+
 test('data and names are escaped on a terminal, and raw in a pipe', async () => {
   const terminalOutput = await runOnTerminal('get', '/hostile');
   assert.ok(

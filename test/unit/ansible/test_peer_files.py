@@ -15,7 +15,7 @@ BY_HAND = '# Mine.\ntickTime 1000\nwords : a,\\\n  b\nserver.9=x:1:2\npicket.dom
 
 
 def saved(text):
-    encodings = ('utf-8-sig', 'utf-16', 'utf-16-le', 'utf-16-be')
+    encodings = ('utf-8-sig', 'utf-16')
     return [text.encode(), *(text.replace('\n', '\r\n').encode(each) for each in encodings)]
 
 

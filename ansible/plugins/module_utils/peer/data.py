@@ -49,7 +49,10 @@ class Data:
     @property
     def sid(self) -> Optional[int]:
         myid = Path(self.data_dir, 'myid')
-        return written_text.sid_in(myid.read_bytes()) if myid.is_file() else None
+        try:
+            return written_text.sid_in(myid.read_bytes()) if myid.is_file() else None
+        except written_text.Undecodable as error:
+            raise system.Failure(f'{myid} {error}') from None
 
     def entries(self, patterns: tuple = NAMES) -> list:
         return [

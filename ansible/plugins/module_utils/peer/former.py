@@ -134,5 +134,7 @@ def find(running: list, named_config: Optional[str] = None) -> Optional[Former]:
 def read_config(path: str) -> str:
     try:
         return written_text.decode(Path(path).read_bytes())
+    except written_text.Undecodable as error:
+        raise system.Failure(f'{path} {error}') from None
     except OSError as error:
         raise system.Failure(f'The configuration {path} cannot be read: {error.strerror}') from None

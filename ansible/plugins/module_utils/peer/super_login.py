@@ -16,7 +16,7 @@ DIGEST_KEYS = (DIGEST, f'zookeeper.{DIGEST}', 'superDigest', 'zookeeper.superDig
 
 def parse(text: str) -> str:
     """`USER:PASSWORD`, from the variable or from a file that may have been edited."""
-    login = written_text.decode(os.fsencode(text)).strip()
+    login = written_text.decode_secret(os.fsencode(text)).strip()
     if not (re.fullmatch('[^:]+:.+', login) and login.isprintable()):
         raise system.Failure(f'picket_super_login, and {places.SUPER_LOGIN} on the boards, must '
                              'be USER:PASSWORD on one line')

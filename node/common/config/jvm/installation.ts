@@ -6,7 +6,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { attempt, listOrEmpty, realPath, statOf } from '../../formats/optional-files.ts';
 import { parseProperties } from '../properties.ts';
-import { readTextFile, TextFileError } from '../text-file.ts';
+import { decodeText, readFileBytes, readTextFile, TextFileError } from '../text-file.ts';
 import { COMPUTED, ShellVariables } from './shell-variables.ts';
 
 /** Default zoo.cfg paths of Debian, the ZooKeeper tarball, its container image and the BSDs. */
@@ -110,7 +110,7 @@ function readKeys(file: string): Map<string, string> {
 
 /** Empty unless it is a readable, regular file. Opening anything else could block. */
 export function readIfFile(file: string): string {
-  return (statOf(file)?.isFile() && attempt(() => readTextFile(file).text)) || '';
+  return (statOf(file)?.isFile() && attempt(() => decodeText(readFileBytes(file)))) || '';
 }
 
 /** Whether the files share a member's address or, if ZooKeeper's lists none, the client port. */
@@ -176,7 +176,7 @@ function readScripts(files: readonly string[], config: string, found: Installati
     if (visited.has(file) || visited.size >= INCLUDES_MAX || !statOf(file)?.isFile()) return;
     visited.add(file);
     try {
-      const { text } = readTextFile(file, SCRIPT_BYTES_MAX);
+      const text = readTextFile(file, SCRIPT_BYTES_MAX, (it) => it.replace(/(?<!\S)#.*/g, ''));
       const line = variables.read(file, /^\[Service\]/m.test(text) ? unitAsScript(text) : text);
       if (line !== undefined) found.gaps.push({ file, line, reason: 'has an unclosed quote' });
     } catch (error) {

@@ -29,7 +29,7 @@ export function checkHostPort(
     if (settings.get(key)) settings.warn(key, 'has no effect without picket.cluster.keyFile');
     return;
   }
-  // Only warn: Picket 0.2.0 ignored secureClientPort, and a zoo.cfg that it accepted must load.
+  // Only warn, because existing files with this conflict must still load.
   if (secureClientPort === host.port)
     settings.warn('secureClientPort', `is also the host agent's port (${key}); use another port`);
   if (!ports.includes(host.port)) return;

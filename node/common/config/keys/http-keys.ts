@@ -1,6 +1,6 @@
 /**
  * The HTTP keys: ZooKeeper's `admin.*`, the web UI and the service registry. An invalid `admin.*`
- * value is only a warning, because earlier versions accepted any value. The fallback value never
+ * value is only a warning, because existing files must still load. The fallback value never
  * exposes more than the default does.
  */
 import { isIP } from 'node:net';

@@ -1,7 +1,6 @@
 /**
  * HTTPS for the admin, registry and metrics ports, and the key and trust stores that each uses.
- * Unusable settings only cause warnings: earlier versions ignored these keys, and a zoo.cfg that
- * worked with them must still start.
+ * Unusable settings only cause warnings, because existing files that have them must still load.
  */
 import type { Settings } from '../settings.ts';
 import { METRICS_TLS_KEYS } from './known-keys.ts';

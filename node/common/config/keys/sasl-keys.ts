@@ -1,7 +1,8 @@
 /** The JAAS file and the names of its sections. The passwords stay in the file. */
 import querystring from 'node:querystring';
-import { JaasError, JaasFile, readJaasFile } from '../jaas.ts';
+import { JaasError, type JaasFile, readJaasFile } from '../jaas.ts';
 import type { Settings } from '../settings.ts';
+import type { ReadText } from '../text-file.ts';
 
 export const JAAS_FILE_KEY = 'picket.sasl.jaasFile';
 
@@ -38,7 +39,7 @@ export function jaasPath(value: string | undefined): string | undefined {
 export interface JaasCheckOptions {
   /** This machine is not one of the servers, so the file may be absent. */
   readonly isRemoteCheck: boolean;
-  readonly readText: ((file: string) => string | undefined) | undefined;
+  readonly readText: ReadText | undefined;
 }
 
 /** Reads the JAAS file and passes it to each check. A JaasError becomes a finding. */
@@ -50,8 +51,7 @@ export function checkJaasFile(
   const file = jaasPath(settings.text(JAAS_FILE_KEY));
   if (file === undefined) return;
   try {
-    const text = readText?.(file);
-    const jaas = text === undefined ? readJaasFile(file) : new JaasFile(file, text);
+    const jaas = readJaasFile(file, readText?.(file));
     for (const check of checks) check(jaas);
   } catch (error) {
     if (!(error instanceof JaasError)) throw error;

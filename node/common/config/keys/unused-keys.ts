@@ -12,8 +12,6 @@ export function reportUnusedKeys(settings: Settings): string | undefined {
   const unneeded: string[] = [];
   let unknownCount = 0;
   for (const [key, { value }] of settings.entries()) {
-    // Skip the NUL byte left by a UTF-16 newline. The UTF-16 line before it gets the warning.
-    if (key === '\0' && value === '') continue;
     const known = findKnownKey(key);
     if (known === undefined) {
       unknownCount += 1;
@@ -32,10 +30,6 @@ export function reportUnusedKeys(settings: Settings): string | undefined {
 }
 
 function unknownKeyWarning(key: string, value: string): string {
-  if (/\w\0\w\0/.test(key)) {
-    const cause = "is encoded in UTF-16 (as PowerShell's >> does), unlike the rest of the file";
-    return `has no effect: ${key.replaceAll('\0', '')} ${cause}; retype the line in an editor`;
-  }
   // The value may be a secret, so include it only if the key looks like an unexpanded template.
   const template = /^[{<$]/.test(key) ? detectTemplate(`${key} ${value}`) : undefined;
   if (template !== undefined) return template;

@@ -4,7 +4,7 @@
  */
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { decodeText } from '../../config/text-file.ts';
+import { decodeSecret } from '../../config/secret-text.ts';
 import { Der, damaged, FormatError, TAG } from '../der.ts';
 import { JCEKS_MAGIC, JKS_MAGIC, readJks } from './jks.ts';
 import { decrypt } from './password-encryption.ts';
@@ -37,7 +37,7 @@ export async function readStore(
   // The tag of an ASN.1 sequence, 0x30, is also the digit 0 in text. The second byte tells them
   // apart: it is at least 0x80 in a sequence of 128 bytes or more.
   if (bytes[0] !== TAG.sequence || (bytes[1] ?? 0) < 0x80) {
-    return await readPem(decodeText(bytes).text, password, wantsKeys);
+    return await readPem(decodeSecret(bytes), password, wantsKeys);
   }
   const root = new Der(bytes);
   if (root.at(0).tag === TAG.integer && root.at(0).integer === 3) {

@@ -1,6 +1,7 @@
 /** Finds both halves of a PEM key store whose key and certificates are in separate files. */
 import fs from 'node:fs';
-import { decodeText, readFileBytes, TextFileError } from '../../config/text-file.ts';
+import { decodeSecret } from '../../config/secret-text.ts';
+import { readFileBytes, TextFileError } from '../../config/text-file.ts';
 
 /** How the two names end with Kubernetes, OpenSSL, Certbot, cfssl and mkcert. */
 const ENDINGS: ReadonlyArray<readonly [key: string, certificate: string]> = [
@@ -15,7 +16,7 @@ const ENDINGS: ReadonlyArray<readonly [key: string, certificate: string]> = [
 export function keyStoreFiles(location: string): [key: string, ...certificates: string[]] {
   let text: string;
   try {
-    text = decodeText(readFileBytes(location)).text;
+    text = decodeSecret(readFileBytes(location));
   } catch (error) {
     if (error instanceof TextFileError) return [location];
     throw error;

@@ -2,8 +2,9 @@
  * Decodes and validates messages on `<base>/set/<path>` (plain sets) and `<base>/request/<op>`.
  * Unknown fields are refused: a misspelled `version` would otherwise make a write unconditional.
  */
+import { isUtf8 } from 'node:buffer';
 import { ZooKeeperError } from '../../../client/session/client-error.ts';
-import { decodeText } from '../../../common/config/text-file.ts';
+import { decodeText, isUtf16 } from '../../../common/config/text-file.ts';
 import {
   isInteger,
   isObject,
@@ -110,7 +111,7 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
   // `mosquitto_pub -f` sends files as editors save them, with a byte-order mark or in UTF-16.
   const decoded = isTooLarge ? undefined : decodeText(payload);
   // C programs often send a string with its terminator, or a whole zeroed buffer.
-  const json = decoded && tryParseJson(decoded.text.replace(/(?<!\0)\0+$/, ''));
+  const json = decoded && tryParseJson(decoded.replace(/(?<!\0)\0+$/, ''));
   const fields = isObject(json) ? json : undefined;
   // Only replies have `ok`. If a client republishes replies, answering them would loop forever.
   if (fields !== undefined && 'ok' in fields) return undefined;
@@ -122,8 +123,7 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
     if (isTooLarge)
       throw badArguments(`the payload is above ${REQUEST_LIMITS.payloadBytesMax} bytes`);
     if (fields === undefined) throw badArguments('the payload must be JSON like {"path":"/lamp"}');
-    // `decodeText` falls back to Latin-1, which would silently garble damaged UTF-8.
-    if (decoded?.encoding === 'Latin-1')
+    if (!isUtf8(payload) && (!isUtf16(payload) || decoded?.includes('\ufffd')))
       throw badArguments('the payload is not UTF-8; convert it, or send the data as base64');
     checkFields(op, fields);
     if (id !== null && !isId(id)) throw badArguments(ID_RULE);

@@ -8,7 +8,8 @@
 import path from 'node:path';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { extractMyId, parseSid } from '../../../common/config/sid.ts';
-import { decodeText } from '../../../common/config/text-file.ts';
+import { decodeFile } from '../../../common/config/text-file.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { isEnsembleIdText } from '../../../core/zab/identity.ts';
 import type { Disk, Done } from '../../log/disk.ts';
@@ -126,7 +127,7 @@ export function listSmallFiles(
 }
 
 function sidIn(bytes: Buffer | null): number | undefined {
-  return bytes === null ? undefined : parseSid(extractMyId(decodeText(bytes).text));
+  return parseSid(extractMyId((bytes && attempt(() => decodeFile(MY_ID_FILE_NAME, bytes))) ?? ''));
 }
 
 /** A valid list of other voters is fatal too, because a leader would need a majority of them. */

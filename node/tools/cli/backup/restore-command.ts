@@ -11,7 +11,7 @@ import { loadConfigFile, readConfig, readConfigText } from '../../../common/conf
 import { isMembershipKey } from '../../../common/config/membership.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { playbookCommand } from '../../../common/config/remedies.ts';
-import { decodeText, readFileBytes, readTextIfExists } from '../../../common/config/text-file.ts';
+import { readBytesIfExists, readFileBytes } from '../../../common/config/text-file.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { printableLines } from '../../../core/printable.ts';
@@ -365,8 +365,8 @@ function describeLoss(earlier: VerifiedBackup, later: VerifiedBackup): string {
 function loadOwnConfig({ config: file, sid }: RestoreOptions, planned?: Buffer): PeerConfig {
   const denial = explainDenial(file, false);
   if (denial !== undefined) throw new CommandError(denial);
-  const readText = (name: string): string | undefined => {
-    const text = planned && name === file ? decodeText(planned).text : readTextIfExists(name);
+  const readText = (name: string): Buffer | string | undefined => {
+    const text = planned && name === file ? planned : readBytesIfExists(name);
     if (text !== undefined || sid === undefined || path.basename(name) !== MY_ID_FILE_NAME)
       return text;
     warn(`${name} is missing; assuming that it contains ${sid}, as given with --sid`);

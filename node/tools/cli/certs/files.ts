@@ -2,7 +2,8 @@
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { decodeSecret } from '../../../common/config/secret-text.ts';
+import { readBytesIfExists } from '../../../common/config/text-file.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { replaceFileSync } from '../../../storage/log/replace-file.ts';
@@ -38,7 +39,8 @@ export class CertsDirectory {
   }
 
   read(file: string): string | undefined {
-    return readTextIfExists(this.path(file));
+    const bytes = readBytesIfExists(this.path(file));
+    return bytes && decodeSecret(bytes);
   }
 
   /** After a power failure, the file has either its old or its new contents. */

@@ -26,7 +26,7 @@ export function splitArguments(
 
 export function runSetting(file: string, keys: readonly string[]): Promise<number> {
   return runCommand('setting', () => {
-    const settings = new Settings(file, readTextFile(file).text, new Findings());
+    const settings = new Settings(file, readTextFile(file), new Findings());
     for (const key of keys) {
       const value = settings.text(key) ?? '';
       const isRaw = !process.stdout.isTTY && !value.includes('\n');

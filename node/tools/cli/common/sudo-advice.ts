@@ -33,7 +33,7 @@ function listNeededFiles(location: string, needsSecrets: boolean): string[] {
     const directories = { dataDir: location, dataLogDir: location };
     return isOwner(location) ? [] : listData(directories);
   }
-  const config = attempt(() => readConfig(readTextFile(location).text, { file: location }).config);
+  const config = attempt(() => readConfig(readTextFile(location), { file: location }).config);
   if (config === undefined) return [location];
   if (config.dataDir === '' || isOwner(config.dataDir)) return [];
   return [...listData(config), ...(needsSecrets ? listInputFiles(config) : [])];

@@ -5,7 +5,8 @@
 import fs from 'node:fs';
 import process from 'node:process';
 import { parseProperties } from '../../../common/config/properties.ts';
-import { decodeText, readTextFile } from '../../../common/config/text-file.ts';
+import { decodeSecret } from '../../../common/config/secret-text.ts';
+import { decodeText, readFileBytes } from '../../../common/config/text-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { replaceFileSync } from '../../../storage/log/replace-file.ts';
@@ -16,7 +17,10 @@ import { secretFileOf } from '../../management/connection/client-logins.ts';
 /** Returns the name of the file. */
 export function storeSecret(board: LocalBoard, key: string, secret: string): string {
   const current = board.read().settings.text(key);
-  if (current !== undefined && attempt(() => readTextFile(current))?.text.trim() === secret)
+  if (
+    current !== undefined &&
+    attempt(() => decodeSecret(readFileBytes(current)))?.trim() === secret
+  )
     return current;
   const [file = ''] = listSpareFiles(board, key);
   const gid = board.server.user?.gid ?? 0;
@@ -34,7 +38,7 @@ export function removeUnusedSecrets(board: LocalBoard, key: string): void {
 function listSpareFiles(board: LocalBoard, key: string): string[] {
   const name = key.replace(/^picket\.|(File|Path)$/g, '').replaceAll('.', '-');
   const versions = [fs.readFileSync(board.file), readUndo(board) ?? Buffer.alloc(0)];
-  const entries = versions.flatMap((it) => parseProperties(decodeText(it).text).entries);
+  const entries = versions.flatMap((it) => parseProperties(decodeText(it)).entries);
   return [1, 2, 3]
     .map((number) => secretFileOf(board.file, `${name.toLowerCase()}.${number}`))
     .filter((file) => !entries.some(({ value }) => value.includes(file)));

@@ -83,7 +83,7 @@ export async function changeSettings(
   forgetUndoIfServed(board);
   // The refusal of another command says nothing about the interrupted change.
   const isRepeat = readUndo(board) !== undefined && planned.equals(fs.readFileSync(board.file));
-  const { text } = decodeText(planned);
+  const text = decodeText(planned);
   const warnings = await validate(board, text, values, force).catch(async (error: unknown) => {
     if (!isRepeat || isRunning(board)) throw error;
     print('Undoing the change of an interrupted picket config, and starting the server again.');

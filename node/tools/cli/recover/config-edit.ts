@@ -1,10 +1,10 @@
 /** Puts the recovered members into zoo.cfg and its dynamicConfigFile. */
 
 import { SERVER_KEYS } from '../../../common/config/keys/picket-keys.ts';
-import { loadConfig } from '../../../common/config/load-config.ts';
+import { loadConfig, readConfigText } from '../../../common/config/load-config.ts';
 import { isMembershipKey } from '../../../common/config/membership.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
-import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { readBytesIfExists } from '../../../common/config/text-file.ts';
 import {
   findServer,
   isReconfiguration,
@@ -64,10 +64,10 @@ export function planEdits(
 /** Throws ConfigError if a server would not start from the edited files. */
 export function validateEdits(config: PeerConfig, edits: readonly FileEdit[]): void {
   const { file } = config;
-  const readText = (name: string): string | undefined =>
-    edits.find((it) => it.file === name)?.text ?? readTextIfExists(name);
+  const readText = (name: string): Buffer | undefined =>
+    edits.find((it) => it.file === name)?.bytes ?? readBytesIfExists(name);
   const hasDynamicFile = edits.some((it) => it.file !== file);
-  loadConfig(readText(file) ?? '', hasDynamicFile ? { file, readText } : { file });
+  loadConfig(readConfigText(file, readText), hasDynamicFile ? { file, readText } : { file });
 }
 
 export function describeEdit({ file, removedKeys, addedLines }: FileEdit): string {

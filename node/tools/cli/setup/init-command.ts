@@ -2,7 +2,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { boardCommand } from '../../../common/config/remedies.ts';
-import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { decodeSecret } from '../../../common/config/secret-text.ts';
+import { readBytesIfExists } from '../../../common/config/text-file.ts';
 import { picket } from '../../../common/formats/command-text.ts';
 import { isLoopbackHost } from '../../../core/zab/membership/client-address.ts';
 import { storedInForce } from '../../../core/zab/membership/configurations.ts';
@@ -104,7 +105,10 @@ async function install(board: LocalBoard, plan: Plan, choices: Choices): Promise
   const installation = { ...plan, values: { ...plan.values, ...values }, files };
   const edit = await board.prepare(installation);
   warnAboutLeftovers(board);
-  const hasNewFiles = [...files].some(([file, text]) => readTextIfExists(file) !== text);
+  const hasNewFiles = [...files].some(([file, text]) => {
+    const bytes = readBytesIfExists(file);
+    return bytes === undefined || decodeSecret(bytes) !== text;
+  });
   if (hasNewFiles || edit.addedLines.length + edit.removedKeys.length > 0) await stopServer(board);
   // Before it is stored, so that an interruption cannot leave a password that nobody knows.
   if (lines.length > 0) print(...lines);

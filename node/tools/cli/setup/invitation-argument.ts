@@ -2,7 +2,8 @@
 import fs from 'node:fs';
 import process from 'node:process';
 import { type HostPort, parseConnectString } from '../../../client/session/connect-string.ts';
-import { decodeText, readTextFile } from '../../../common/config/text-file.ts';
+import { decodeSecret } from '../../../common/config/secret-text.ts';
+import { readFileBytes } from '../../../common/config/text-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
@@ -46,7 +47,7 @@ export function readChosenSecret(file: string): string {
 function readSecretFile(file: string): string {
   if ((SECRET.test(file) || /^[0-9a-f]{16,}$/i.test(file)) && !fs.existsSync(file))
     throw new CommandError('--secret-file: give the name of a file, not the secret');
-  const { text } = readTextFile(file, INPUT_BYTES_MAX);
+  const text = decodeSecret(readFileBytes(file, INPUT_BYTES_MAX));
   return parseSecret(text, `check ${file}, or make a new one for all boards with: ${GENERATOR}`);
 }
 
@@ -64,5 +65,5 @@ async function readLine(): Promise<string> {
     bytes = Buffer.concat([bytes, chunk]);
     if (bytes.includes('\n') || bytes.length > INPUT_BYTES_MAX) break;
   }
-  return decodeText(bytes).text;
+  return decodeSecret(bytes);
 }

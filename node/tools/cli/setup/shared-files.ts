@@ -5,11 +5,12 @@
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { JaasError, JaasFile } from '../../../common/config/jaas.ts';
+import { JaasError, JaasFile, stripJaasComments } from '../../../common/config/jaas.ts';
 import { CA_FILE_KEY } from '../../../common/config/keys/mqtt-tls-keys.ts';
 import { JAAS_FILE_KEY } from '../../../common/config/keys/sasl-keys.ts';
 import { MQTT_PASSWORD, readSecret } from '../../../common/config/secret-file.ts';
-import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { decodeSecret } from '../../../common/config/secret-text.ts';
+import { readFileBytes, readTextFile } from '../../../common/config/text-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { JAAS_HEADING, jaasFileOf, readUsers } from '../../management/board/board-users.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
@@ -54,7 +55,8 @@ export function readSharedFiles(board: LocalBoard): SharedFiles {
 /** Only the certificates, since the file may have a key. Undefined unless it is a small PEM. */
 export function readCertificates(file: string): string | undefined {
   return attempt(() => {
-    const blocks = readTextIfExists(file)?.match(/-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g);
+    const pem = decodeSecret(readFileBytes(file));
+    const blocks = pem.match(/-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g);
     const text = blocks?.map((it) => new X509Certificate(it).toString().trim()).join('\n');
     return text !== undefined && text.length <= CA_BYTES_MAX ? text : undefined;
   });
@@ -91,10 +93,14 @@ export function planFiles(board: LocalBoard, shared: SharedFiles, section: strin
   };
 }
 
+function readJaasText(file: string): string {
+  return fs.existsSync(file) ? readTextFile(file, undefined, stripJaasComments) : JAAS_HEADING;
+}
+
 /** The file's text with exactly these users: one from an earlier ensemble must not get in. */
 function withUsers(file: string, section: string, users: ReadonlyMap<string, string>): string {
   try {
-    let text = readTextIfExists(file) ?? JAAS_HEADING;
+    let text = readJaasText(file);
     const jaas = new JaasFile(file, text);
     const old = jaas.has(section) ? jaas.users(section) : new Map<string, string>();
     const removed = [...old.keys()].filter((it) => !users.has(it));
@@ -126,7 +132,7 @@ export function planFileRemoval(board: LocalBoard): { files: string[]; values: V
     config.mqtt?.passwordFile ?? '',
   ].filter((it) => defaults.includes(it.replace(/\.\d+$/, '')));
   const jaasFile = jaasFileOf(board);
-  const isOwnJaas = attempt(() => readTextIfExists(jaasFile)?.startsWith(JAAS_HEADING) ?? true);
+  const isOwnJaas = attempt(() => readJaasText(jaasFile).startsWith(JAAS_HEADING));
   const files = [...brokerFiles, ...(isOwnJaas ? [jaasFile] : [])];
   for (const file of [config.mqtt?.passwordFile, config.sasl.jaasFile]) {
     if (file !== undefined && !files.includes(file))

@@ -6,7 +6,7 @@
 
 import readline from 'node:readline';
 import { Readable } from 'node:stream';
-import { decodeText } from '../../../common/config/text-file.ts';
+import { decodeFile, isUtf16, TextFileError } from '../../../common/config/text-file.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { resolveTarget } from '../../management/connection/target.ts';
@@ -45,6 +45,10 @@ export async function runCli(argv: readonly string[]): Promise<number> {
       if (isTerminal) await runInteractive(shell, terminal);
       else await runPiped(shell);
     }
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error;
+    terminal.err(`Error: ${error.message}`);
+    return ExitCode.invalidInvocation;
   } finally {
     await shell.dispose();
   }
@@ -65,30 +69,34 @@ async function openShell(options: CliOptions, output: CliOutput): Promise<Shell 
 }
 
 async function runPiped(shell: Shell): Promise<void> {
-  for await (const line of readPipedLines(process.stdin)) {
-    await shell.runLine(line);
-    if (shell.isFinished) break;
+  try {
+    for await (const line of readPipedLines(process.stdin)) {
+      await shell.runLine(line);
+      if (shell.isFinished) break;
+    }
+  } finally {
+    // After `quit`, a pipe that is still open must not keep the process alive.
+    process.stdin.pause().unref?.();
   }
-  // After `quit`, a pipe that is still open must not keep the process alive.
-  process.stdin.pause().unref?.();
 }
 
 /** Yields the lines of a pipe or a command file as soon as they arrive. */
 async function* readPipedLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   const bytes = Readable.from(transcodeUtf16(input), { objectMode: false }).setEncoding('latin1');
+  let number = 1;
   for await (const line of readline.createInterface({ input: bytes, crlfDelay: Infinity })) {
-    yield decodeText(Buffer.from(line, 'latin1')).text;
+    yield decodeFile('standard input', Buffer.from(line, 'latin1'), undefined, number++);
   }
 }
 
 /** UTF-16 cannot be split at newline bytes. Such input comes from a file, so it is read in full. */
 async function* transcodeUtf16(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const buffered: Buffer[] = [];
-  let isUtf16: boolean | undefined;
+  let isWide: boolean | undefined;
   for await (const chunk of input) {
-    isUtf16 ??= decodeText(chunk).encoding === 'UTF-16';
-    if (isUtf16) buffered.push(chunk);
+    isWide ??= isUtf16(chunk);
+    if (isWide) buffered.push(chunk);
     else yield chunk;
   }
-  if (isUtf16) yield Buffer.from(decodeText(Buffer.concat(buffered)).text);
+  if (isWide) yield Buffer.from(decodeFile('standard input', Buffer.concat(buffered)));
 }

@@ -100,7 +100,7 @@ function parseVersion(text: string | undefined): number {
 function readMembers(file: string): string {
   let text: string;
   try {
-    text = readTextFile(file).text;
+    text = readTextFile(file);
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     const reason = error.code === 'ENOENT' ? 'No such file or directory' : error.reason;

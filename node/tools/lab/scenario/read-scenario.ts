@@ -34,6 +34,7 @@ import {
   parseCount,
   readSentence,
   readText,
+  stripYamlComments,
   type YamlValue,
   YamlValues,
 } from './yaml-values.ts';
@@ -71,7 +72,7 @@ export class ScenarioError extends Error {}
 
 /** Throws ScenarioError or TextFileError. For real boards, steps may name any server id. */
 export function readScenario(file: string, isReal = false): Scenario {
-  return parseScenario(file, readTextFile(file, FILE_BYTES_MAX).text, isReal);
+  return parseScenario(file, readTextFile(file, FILE_BYTES_MAX, stripYamlComments), isReal);
 }
 
 export function listScenarioNames(folder: string): string[] {

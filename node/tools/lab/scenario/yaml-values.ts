@@ -1,5 +1,5 @@
 /** Reads YAML values with their line numbers, and collects errors to report them together. */
-import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { isAlias, isMap, isNode, isScalar, isSeq, Lexer, LineCounter, parseDocument } from 'yaml';
 import { normalizePunctuation } from '../../../common/config/text-file.ts';
 import { quote, ScenarioValueError } from './value-error.ts';
 
@@ -117,6 +117,10 @@ export function isText({ node }: YamlValue): boolean {
 }
 
 /** The scalar as text, with whitespace collapsed. */
+export function stripYamlComments(text: string): string {
+  return [...new Lexer().lex(text)].filter((token) => !token.startsWith('#')).join('');
+}
+
 export function readText({ node }: YamlValue): string {
   if (isMap(node) || isSeq(node))
     throw new ScenarioValueError(`expected a single text value; ${COLON_REMEDY}`);

@@ -5,7 +5,6 @@ import fs from 'node:fs';
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
 import { JAAS_BYTES_MAX, JaasError, JaasFile, readJaasFile } from '../../../common/config/jaas.ts';
-import { decodeText } from '../../../common/config/text-file.ts';
 import type { SaslUsers } from '../../../common/formats/digest-md5.ts';
 import { attempt, realPath, statOf } from '../../../common/formats/optional-files.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
@@ -60,7 +59,7 @@ export function writeUsers(
       else expected.set(user, password);
     }
     // Read it as the server will.
-    const users = usersOf(new JaasFile(file, decodeText(Buffer.from(text)).text), section);
+    const users = usersOf(readJaasFile(file, Buffer.from(text)), section);
     const fits = Buffer.byteLength(text) <= JAAS_BYTES_MAX;
     return fits && isUtf8(bytes) && isDeepStrictEqual(users, expected) ? text : undefined;
   });

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { type Property, parseProperties } from '../../../common/config/properties.ts';
 import { keyOf } from '../../../common/config/settings.ts';
-import { decodeText, readFileBytes } from '../../../common/config/text-file.ts';
+import { decodeText, isUtf16, readFileBytes } from '../../../common/config/text-file.ts';
 import { realPath } from '../../../common/formats/optional-files.ts';
 import { escapePropertyValue } from '../../../common/formats/property-value.ts';
 import { accessErrorCode } from '../../../storage/log/denied-access.ts';
@@ -40,7 +40,7 @@ export function editConfig(
   }
   const bytes = lines.encode(addedLines, `# Added by picket ${command}`);
   const removedKeys = [...new Set(obsolete.map(({ key }) => key))];
-  return { file, bytes, text: decodeText(bytes).text, removedKeys, addedLines };
+  return { file, bytes, text: decodeText(bytes), removedKeys, addedLines };
 }
 
 /** A value takes the place of its key's last line, and the key's other lines are deleted. */
@@ -85,18 +85,16 @@ class ConfigLines {
   private readonly toBytes: (text: string) => Buffer;
 
   constructor(bytes: Buffer) {
-    const { text, encoding } = decodeText(bytes);
-    const { entries, problems } = parseProperties(text);
+    const { entries, problems } = parseProperties(decodeText(bytes));
     this.entries = [...entries, ...problems.map((it) => ({ ...it, continuations: [] }))];
-    this.newline = bytes.includes('\r') ? '\r\n' : '\n';
-    const isWide = encoding === 'UTF-16';
-    const raw = isWide ? text.replaceAll('\n', this.newline) : bytes.toString('latin1');
-    const mark = isWide ? '\ufeff' : (/^\xef\xbb\xbf/.exec(raw)?.[0] ?? '');
-    this.lines = raw.slice(isWide ? 0 : mark.length).match(/[^\r\n]*(\r\n?|\n)|[^\r\n]+/g) ?? [];
-    this.toBytes = (edited) => {
-      const result = Buffer.from(mark + edited, isWide ? 'utf16le' : 'latin1');
-      return isWide && (bytes[0] === 0xfe || bytes[0] === 0) ? result.swap16() : result;
-    };
+    const encoding = isUtf16(bytes) ? 'utf16le' : 'latin1';
+    const isSwapped = isUtf16(bytes) && bytes[0] === 0xfe;
+    const swap = (it: Buffer): Buffer => (isSwapped ? Buffer.from(it).swap16() : it);
+    const raw = swap(bytes).toString(encoding);
+    const mark = /^(\ufeff|\xef\xbb\xbf)/.exec(raw)?.[0] ?? '';
+    this.newline = raw.includes('\r') ? '\r\n' : '\n';
+    this.lines = raw.slice(mark.length).match(/[^\r\n]*(\r\n?|\n)|[^\r\n]+/g) ?? [];
+    this.toBytes = (edited) => swap(Buffer.from(mark + edited, encoding));
   }
 
   rewrite({ line, continuations }: Entry, change: (old: string) => string): void {

@@ -16,7 +16,12 @@ import { isMembershipKey } from '../../../common/config/membership.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { boardCommand, playbookCommand } from '../../../common/config/remedies.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
-import { readTextIfExists } from '../../../common/config/text-file.ts';
+import { decodeSecret } from '../../../common/config/secret-text.ts';
+import {
+  readBytesIfExists,
+  readFileBytes,
+  readTextIfExists,
+} from '../../../common/config/text-file.ts';
 import { helpCommand } from '../../../common/formats/command-text.ts';
 import { realPath } from '../../../common/formats/optional-files.ts';
 import { escapePropertyValue } from '../../../common/formats/property-value.ts';
@@ -197,7 +202,7 @@ export class LocalBoard {
     ]);
     const result = readConfig(edit.text, {
       file,
-      readText: (name) => planned.get(name) ?? readTextIfExists(name),
+      readText: (name) => planned.get(name) ?? readBytesIfExists(name),
     });
     await checkFile(result);
     const { problems } = result.findings;
@@ -285,7 +290,7 @@ export class LocalBoard {
 
   /** Keeps another secret in that place, because it may be the only copy. */
   private writeSecret(file: string, secret: string, permissions: Permissions): void {
-    if (fs.existsSync(file) && readTextIfExists(file)?.trim() !== secret) {
+    if (fs.existsSync(file) && decodeSecret(readFileBytes(file)).trim() !== secret) {
       let number = 1;
       while (fs.existsSync(`${file}.old.${number}`)) number += 1;
       fs.renameSync(file, `${file}.old.${number}`);

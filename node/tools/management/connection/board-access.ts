@@ -57,7 +57,7 @@ export async function findSecureBoard(file: string): Promise<BoardAccess | undef
 
 function readSettings(file: string): Settings {
   try {
-    return new Settings(file, readTextFile(file).text, new Findings());
+    return new Settings(file, readTextFile(file), new Findings());
   } catch (error) {
     throw error instanceof TextFileError ? new CommandError(error.message) : error;
   }

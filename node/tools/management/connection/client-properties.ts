@@ -1,6 +1,11 @@
 /** The properties of ZooKeeper's Java client, from a file and from `-Dname=value` flags. */
 import { parseProperties } from '../../../common/config/properties.ts';
-import { readTextFile, TextFileError } from '../../../common/config/text-file.ts';
+import {
+  decodeFile,
+  decodeText,
+  readFileBytes,
+  TextFileError,
+} from '../../../common/config/text-file.ts';
 import { CommandError } from '../command/command-error.ts';
 
 /** Only the Java client needs these keys, for TLS or SASL. They are not reported as unused. */
@@ -20,12 +25,7 @@ export class ClientProperties {
       if (key !== undefined) this.#values.set(shortKey(key), value);
     }
     if (file === undefined) return;
-    const text = readText(file);
-    if (KEY_STORE_PATTERN.test(text)) {
-      const remedy = 'for a key store or certificate, use --cert-file or --ca-file';
-      throw new CommandError(`${file} is not a properties file; ${remedy}`);
-    }
-    const { entries, problems } = parseProperties(text);
+    const { entries, problems } = parseProperties(readText(file));
     const [problem] = problems;
     if (problem !== undefined)
       throw new CommandError(`${file}:${problem.line}: ${problem.message}`);
@@ -62,7 +62,10 @@ function shortKey(key: string): string {
 
 function readText(file: string): string {
   try {
-    return readTextFile(file).text;
+    const bytes = readFileBytes(file);
+    if (!KEY_STORE_PATTERN.test(decodeText(bytes))) return decodeFile(file, bytes);
+    const remedy = 'for a key store or certificate, use --cert-file or --ca-file';
+    throw new CommandError(`${file} is not a properties file; ${remedy}`);
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     throw new CommandError(`the client configuration cannot be read: ${error.message}`);

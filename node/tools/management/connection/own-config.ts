@@ -4,7 +4,7 @@
  */
 import { loadConfigFile } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
-import { decodeText, readFileBytes } from '../../../common/config/text-file.ts';
+import { readFileBytes } from '../../../common/config/text-file.ts';
 import { errorCode } from '../../../core/system-error.ts';
 
 export class PermissionDeniedError extends Error {
@@ -20,9 +20,9 @@ export function loadLocalConfig(file: string): PeerConfig {
   return loadConfigFile(file, { readText }).config;
 }
 
-function readText(file: string): string | undefined {
+function readText(file: string): Buffer | undefined {
   try {
-    return decodeText(readFileBytes(file)).text;
+    return readFileBytes(file);
   } catch (error) {
     if (errorCode(error) === 'EACCES') throw new PermissionDeniedError(file);
     if (errorCode(error) === 'ENOENT') return undefined;

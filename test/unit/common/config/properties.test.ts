@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseProperties } from '../../../../node/common/config/properties.ts';
-import { decodeText } from '../../../../node/common/config/text-file.ts';
 
 function read(text: string): Array<[string, string, number]> {
   const { entries, problems } = parseProperties(text);
@@ -94,12 +93,5 @@ describe('java.util.Properties syntax', () => {
     const [entry] = parseProperties('dataDir=\\tmp\\zookeeper').entries;
     assert.equal(entry?.value, 'mpzookeeper');
     assert.equal(entry?.rawValue, '\\tmp\\zookeeper');
-  });
-});
-
-describe('encoding', () => {
-  it('is UTF-8 if the bytes are valid UTF-8, otherwise Latin-1', () => {
-    assert.equal(decodeText(Buffer.from('d=/größe', 'utf8')).text, 'd=/größe');
-    assert.equal(decodeText(Buffer.from('d=/größe', 'latin1')).text, 'd=/größe');
   });
 });

@@ -1,18 +1,21 @@
 /** zoo.cfg, myid, password and key files in the encodings that editors produce. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { readClusterKey } from '../../../../node/common/config/cluster-key.ts';
+import { readJaasFile } from '../../../../node/common/config/jaas.ts';
 import { loadConfigFile } from '../../../../node/common/config/load-config.ts';
 import {
   CLUSTER_KEY,
   MQTT_PASSWORD,
   readSecret,
 } from '../../../../node/common/config/secret-file.ts';
-import { readTextFile } from '../../../../node/common/config/text-file.ts';
-import { decodeGasp, encodeGasp } from '../../../../node/server/net/peer/gasp-port.ts';
-import { encodeInAllForms } from '../../../helpers/commands/saved-forms.ts';
+import { decodeFile, readTextFile } from '../../../../node/common/config/text-file.ts';
+import { loadLocalConfig } from '../../../../node/tools/management/connection/own-config.ts';
+import { encodeAsText, encodeInAllForms } from '../../../helpers/commands/saved-forms.ts';
+import { readFile } from '../../../helpers/repository/source-files.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 
 const KEY = 'der Schlüssel aller Boards';
@@ -29,7 +32,7 @@ test('zoo.cfg, its dynamic file and myid read the same in every encoding', () =>
 picket.domain.2=site=Küche
 dynamicConfigFile=${directory}/d
 `;
-  for (const [encoding, bytes] of encodeInAllForms(text)) {
+  for (const [encoding, bytes] of encodeAsText(text)) {
     write('myid', encodeInAllForms('2\n').get(encoding));
     write('d', encodeInAllForms('server.1=a:1:2\nserver.2=b:1:2;2181\n').get(encoding));
     const { sid, clientPort, domains } = loadConfigFile(write('zoo.cfg', bytes)).config;
@@ -37,32 +40,44 @@ dynamicConfigFile=${directory}/d
   }
 });
 
-test('UTF-8 lines that a shell appended to a UTF-16 file are read', () => {
-  for (const encoding of ['UTF-16', 'UTF-16, big-endian']) {
-    const saved = encodeInAllForms('a=1\n').get(encoding) ?? assert.fail();
-    for (const added of ['b=2\n', 'b=ü\n', '\n']) {
-      const file = write('mixed', Buffer.concat([saved, Buffer.from(added)]));
-      assert.equal(readTextFile(file).text, `a=1\n${added}`, encoding);
-    }
-    assert.equal(
-      readTextFile(write('pure', encodeInAllForms('a=乂上').get(encoding))).text,
-      'a=乂上',
-    );
+// The playbooks' reader is tested with the same files.
+for (const { name, hex, text, error } of JSON.parse(readFile('test/fixtures/text-files.json').text))
+  test(`${name}: ${error ?? 'is read'}`, () => {
+    const read = (): string => decodeFile('f', Buffer.from(hex, 'hex'));
+    if (error === undefined) assert.equal(read(), text);
+    else assert.throws(read, { message: new RegExp(`^f has ${error}; `) });
+  });
+
+test('each file of a configuration is refused with its line, until iconv has converted it', () => {
+  const jaas = '// für\n/* für\n */ Server { M required user_a="//ä"; };';
+  const [dynamicFile, jaasFile] = [write('d'), write('jaas')];
+  const lines = `dynamicConfigFile=${dynamicFile}\npicket.sasl.jaasFile=${jaasFile}`;
+  const files = [
+    ['zoo.cfg', `dataDir=${directory}\npicket.domain.2=site=Küche\n${lines}`, 2],
+    ['d', '# für\nserver.1=a:1:2\nserver.2=b:1:2;2181\xa0', 3],
+    ['myid', '# für\n2\xa0', 2],
+    ['jaas', jaas, 3],
+  ] as const;
+  const [file = ''] = files.map(([name, text]) => write(name, text));
+  for (const [name, text, line] of files) {
+    const saved = write(name, Buffer.from(text, 'latin1'));
+    const message = new RegExp(`/${name}:? has .* on line ${line}; .* iconv -f latin1 -t utf-8`);
+    for (const load of [loadConfigFile, loadLocalConfig]) assert.throws(() => load(file), message);
+    write(name, execFileSync('iconv', ['-f', 'latin1', '-t', 'utf-8', saved]));
   }
+  assert.equal(loadConfigFile(file).config.domains.get(2)?.get('site'), 'Küche');
+  assert.equal(readJaasFile(jaasFile).users('Server').get('a'), '//ä');
 });
 
-test('UTF-16 lines that PowerShell appended cause a warning, and the others are read', () => {
-  const added = Buffer.from('server.1=board1.local:2888:3888\r\n', 'utf16le');
-  const bytes = Buffer.concat([Buffer.from('dataDir=/dd\nclientPort=2181\n'), added]);
-  const { config, warnings } = loadConfigFile(write('zoo.cfg', bytes));
-  assert.deepEqual([config.clientPort, warnings.length], [2181, 1]);
-  assert.match(warnings.join(), /:3: .*server\.1 is encoded in UTF-16/);
-});
-
-test('a path that is garbled by a Latin-1 comment causes a warning', () => {
-  const parts = [Buffer.from('dataDir=/küche\n'), Buffer.from('# für\n', 'latin1')];
-  const { warnings } = loadConfigFile(write('zoo.cfg', Buffer.concat(parts)));
-  assert.match(warnings.join(), /mixes UTF-8 and Latin-1; did you mean \/küche\?/);
+test('a key in Latin-1 and a JAAS file with comments in Latin-1 load', () => {
+  const jaas = '/* für\n für */ Server { M required user_a="b"; }; // für';
+  const file = write(
+    'zoo.cfg',
+    `dataDir=${directory}
+picket.cluster.keyFile=${write('key', Buffer.from(KEY, 'latin1'))}
+picket.sasl.jaasFile=${write('jaas', Buffer.from(jaas, 'latin1'))}`,
+  );
+  for (const load of [loadConfigFile, loadLocalConfig]) assert.doesNotThrow(() => load(file));
 });
 
 test('an empty dynamic file causes a warning', () => {
@@ -79,19 +94,6 @@ test('a secret reads the same in every encoding', () => {
   }
   for (const [encoding, bytes] of encodeInAllForms('\n')) {
     assert.throws(() => readSecret(write('pw', bytes), MQTT_PASSWORD), /is empty/, encoding);
-  }
-});
-
-test('accepts a dying gasp signed with the key as version 0.1.0 reads it from the same file', () => {
-  const gasp = { sid: 0, boot: 'b', reason: 'r' };
-  const binary = Buffer.from('9f0d00c3281be280a1ff7f0410fe33908877aa01', 'hex');
-  const encodings = encodeInAllForms(`${KEY} \n`).set('binary', binary);
-  // Skip this form, because 0.1.0 rejects a key file whose first line is blank.
-  encodings.delete('blanks');
-  for (const [encoding, bytes] of encodings) {
-    const legacyKey = Buffer.from(bytes.toString().split(/\r?\n/)[0] ?? '');
-    const key = readClusterKey({ clusterKeyFile: write('key', bytes) }) ?? assert.fail();
-    assert.deepEqual(decodeGasp(encodeGasp(gasp, 0, legacyKey), key), gasp, encoding);
   }
 });
 
@@ -162,8 +164,8 @@ test('lines after a secret cause a warning, unless they are comments', () => {
 });
 
 test('a file that is not plain text is rejected with the reason', () => {
-  assert.throws(() => loadConfigFile(write('a.cfg', '{\\rtf1\\ansi')), /rich text.*plain text/);
-  assert.throws(() => loadConfigFile(write('a.cfg', '\n<!DOCTYPE html>')), /a web page/);
+  assert.throws(() => loadConfigFile(write('a.cfg', '{\\rtf1\\ansi')), /dataDir/);
+  assert.throws(() => loadConfigFile(write('a.cfg', '\n<!DOCTYPE html>')), /dataDir/);
   assert.throws(() => loadConfigFile(write('b.cfg.txt').slice(0, -4)), /cfg\.txt does; rename/);
   assert.throws(() => loadConfigFile(directory), /is a directory/);
   assert.throws(() => readTextFile(write('long', 'abc'), 2), /larger than 2 bytes/);

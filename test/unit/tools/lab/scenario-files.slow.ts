@@ -18,7 +18,7 @@ import {
 import type { FaultStep } from '../../../../node/tools/lab/scenario/scenario.ts';
 import { STEP_EXAMPLES } from '../../../../node/tools/lab/scenario/sentences.ts';
 import { resolveTarget } from '../../../../node/tools/lab/scenario/targets.ts';
-import { encodeInAllForms } from '../../../helpers/commands/saved-forms.ts';
+import { encodeAsText } from '../../../helpers/commands/saved-forms.ts';
 import { blocksOf, codesIn, pages, rowsOf } from '../../../helpers/repository/pages.ts';
 import { ROOT, readFile } from '../../../helpers/repository/source-files.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
@@ -275,7 +275,7 @@ test('an unexpanded template is reported', () => {
 
 test('a scenario parses identically in every editor encoding', () => {
   const dir = tempDir();
-  const forms = encodeInAllForms('title: Küche\nboards: 5\nsteps:\n  - heat board 4 to 90 °C\n');
+  const forms = encodeAsText('title: Küche\nboards: 5\nsteps:\n  - heat board 4 to 90 °C\n');
   // Indentation is significant in YAML.
   forms.delete('blanks');
   for (const [form, bytes] of forms) {
@@ -283,4 +283,15 @@ test('a scenario parses identically in every editor encoding', () => {
     const { title, steps } = readScenario(path.join(dir, 'f.yaml'));
     assert.deepEqual([title, steps.length], ['Küche', 1], form);
   }
+});
+
+test('only the comments of a scenario may be in Latin-1', () => {
+  const file = path.join(tempDir(), 'f.yaml');
+  const read = (start: string) => {
+    fs.writeFileSync(file, `${start}\nsteps:\n  - heat board 1 to 90 C\n`, 'latin1');
+    return readScenario(file);
+  };
+  assert.equal(read('# für\ntitle: Hot # für').title, 'Hot');
+  for (const start of ['# für\ntitle: "a # für"', 'lesson: |\n  # für'])
+    assert.throws(() => read(start), /f\.yaml has text that is not UTF-8 on line 2/);
 });

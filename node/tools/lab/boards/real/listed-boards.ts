@@ -60,7 +60,7 @@ function parseAddresses(text: string): readonly NetAddress[] {
 function readInventory(file: string, isSecure: boolean): ListedBoard[] {
   let inventory: unknown;
   try {
-    inventory = tryParseJson(readTextFile(file).text);
+    inventory = tryParseJson(readTextFile(file));
   } catch (error) {
     throw error instanceof TextFileError ? new BoardsError(error.message) : error;
   }
