@@ -7,7 +7,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { PeerConfig, ServerSpec } from '../../node/common/config/peer-config.ts';
 import { helpCommand } from '../../node/common/formats/command-text.ts';
-import { type ClusterKey, keyVariants } from '../../node/core/boards/key-forms.ts';
+import type { ClusterKey } from '../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { parseConfiguration } from '../../node/core/zab/membership/parse-membership.ts';
@@ -116,10 +116,8 @@ export class Announcer {
     }
     const others = this.servers.filter(({ sid }) => sid !== incarnation.sid);
     for (let count = 0; count < COPIES; count += 1) {
-      for (const keyVariant of keyVariants(clusterKey)) {
-        const bytes = encodeGasp({ ...incarnation, reason }, count, keyVariant);
-        for (const server of others) this.port.send(bytes, addressOf(server));
-      }
+      const bytes = encodeGasp({ ...incarnation, reason }, count, clusterKey.first);
+      for (const server of others) this.port.send(bytes, addressOf(server));
     }
     // Log after the datagrams are sent, because a slow log reader can block the process.
     timers.afterIteration(() => {

@@ -98,8 +98,8 @@ export class RemoteAgents {
         const resumed = await this.request(sid, { ...createCommand('busy'), id }, report).catch(
           () => null,
         );
-        // An empty text means that the agent does not know the command: it restarted, never
-        // received it, or runs Picket 0.2.0, which cannot resume commands.
+        // An empty text means that the agent does not know the command: it restarted, or never
+        // received it.
         if (resumed?.text === '') break;
         if (resumed !== null) return resumed;
       }
@@ -108,30 +108,13 @@ export class RemoteAgents {
   }
 
   /** Rejects with AgentUnreachableError if nothing arrives in `timeoutMs` or heartbeats stop. */
-  async request(
+  request(
     sid: number,
     command: PowerCommand,
     report: ReportProgress = () => undefined,
     timeoutMs = HEARTBEAT_TIMEOUT_MS,
   ): Promise<PowerOutcome> {
-    const { key } = this.options;
-    try {
-      return await this.requestWithKey(key, sid, command, report, timeoutMs);
-    } catch (error) {
-      const isRefused = error instanceof AgentUnreachableError && error.isRefused;
-      if (!isRefused || key?.second === undefined) throw error;
-      return await this.requestWithKey(key.second, sid, command, report, timeoutMs);
-    }
-  }
-
-  private requestWithKey(
-    key: Uint8Array | undefined,
-    sid: number,
-    command: PowerCommand,
-    report: ReportProgress,
-    timeoutMs: number,
-  ): Promise<PowerOutcome> {
-    const { sid: ownSid, addresses, timers } = this.options;
+    const { sid: ownSid, key, addresses, timers } = this.options;
     const address = addresses.get(sid);
     if (key === undefined || address === undefined) {
       const message = `The host agent of board ${sid} is unknown.`;
@@ -146,7 +129,7 @@ export class RemoteAgents {
         socket.destroy();
       };
       let cancel = timers.after(timeoutMs, abort);
-      const exchange = new CommandExchange([ownSid, sid], command, key);
+      const exchange = new CommandExchange([ownSid, sid], command, key.first);
       socket.on('data', (chunk) => {
         const responses = exchange.read(chunk, (frame) => socket.write(frame));
         if (responses === null) return abort();

@@ -9,13 +9,11 @@ export function readClusterKey({
   secondClusterKeyFile,
 }: Pick<PeerConfig, 'clusterKeyFile' | 'secondClusterKeyFile'>): ClusterKey | undefined {
   if (clusterKeyFile === undefined) return undefined;
-  const key = readKey(clusterKeyFile, CLUSTER_KEY);
-  if (secondClusterKeyFile === undefined) return key;
-  return Object.assign(key, { second: readKey(secondClusterKeyFile, SECOND_CLUSTER_KEY) });
+  const first = readKey(clusterKeyFile, CLUSTER_KEY);
+  if (secondClusterKeyFile === undefined) return { first };
+  return { first, second: readKey(secondClusterKeyFile, SECOND_CLUSTER_KEY) };
 }
 
-function readKey(file: string, kind: SecretFile): ClusterKey {
-  const { text, verbatim } = readSecret(file, kind);
-  const key = Buffer.from(text);
-  return verbatim === undefined ? key : Object.assign(key, { verbatim: Buffer.from(verbatim) });
+function readKey(file: string, kind: SecretFile): Uint8Array {
+  return Buffer.from(readSecret(file, kind).text);
 }

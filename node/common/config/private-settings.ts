@@ -38,7 +38,7 @@ export function privateSettings(config: PeerConfig, key: ClusterKey | undefined)
     if (values.length === 0) return NOT_SET;
     // During a rotation, the servers differ in which key comes first.
     if (key === undefined || isGuessable || key.second !== undefined) return SET;
-    return fingerprint(key, name, values);
+    return fingerprint(key.first, name, values);
   };
   return Object.fromEntries(
     entries.map(([name, value = []]) => [name, conceal(name, [value].flat().sort())]),

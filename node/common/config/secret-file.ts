@@ -72,11 +72,6 @@ export const SECOND_CLUSTER_KEY: SecretFile = {
 
 export interface Secret {
   readonly text: string;
-  /**
-   * The raw first line, with byte-order mark and whitespace, if it differs from `text`. Version
-   * 0.1.0 used this form, so older servers and brokers may accept only this form of the secret.
-   */
-  readonly verbatim: string | undefined;
   /** A warning about possibly unintended content. It never includes part of the secret. */
   readonly warning: string | undefined;
   /** `text` is a header or a comment. It is used anyway, because running servers agree on it. */
@@ -119,7 +114,6 @@ export function readSecret(
   }
   const hasValidLength = (text: string): boolean =>
     Buffer.byteLength(text) >= bytesMin && Buffer.byteLength(text) <= SECRET_BYTES_MAX;
-  const verbatim = bytes.toString('utf8').split(/\r?\n/, 1)[0] ?? '';
   const [line = '', ...rest] = decodeSecret(bytes)
     .split('\n')
     .filter((it) => it.trim() !== '');
@@ -132,19 +126,20 @@ export function readSecret(
   const headerWarning = (header: string): string =>
     `seems to start with ${header}, and ${risk}; ${replacement}`;
   if (isText && hasValidLength(text)) {
-    const differs = verbatim !== text && hasValidLength(verbatim);
     const hasMoreLines = rest.some((it) => !it.trim().startsWith('#'));
     const header = describePublicLine(text, hasMoreLines) ?? binaryHeader;
     const isGuessable = header !== undefined;
     const warning = isGuessable ? headerWarning(header) : secretWarning(line, hasMoreLines);
-    return { text, verbatim: differs ? verbatim : undefined, warning, isGuessable };
+    return { text, warning, isGuessable };
   }
+  // Running servers may share such a key, so it must give the same bytes.
+  const verbatim = bytes.toString('utf8').split(/\r?\n/, 1)[0] ?? '';
   if (text !== '' && hasValidLength(verbatim)) {
     const kind = isText ? 'too short as text' : 'binary';
     const warning = binaryHeader
       ? headerWarning(binaryHeader)
       : `is ${kind}, so its first line is used as is`;
-    return { text: verbatim, verbatim: undefined, warning, isGuessable: hasBinaryHeader };
+    return { text: verbatim, warning, isGuessable: hasBinaryHeader };
   }
   const size = `${bytesMin} to ${SECRET_BYTES_MAX} bytes`;
   const emptyNote = text === '' ? ', but the file is empty' : '';

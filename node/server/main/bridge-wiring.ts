@@ -38,7 +38,6 @@ export function wireBridge(
     base: mqtt.topic,
     username: mqtt.username,
     password: password?.text,
-    verbatimPassword: password?.verbatim,
     publishesAll: mqtt.publishesAll ?? config.skipAcl,
     selection: mqtt,
     publishesValues: mqtt.publishesValues,

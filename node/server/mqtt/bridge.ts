@@ -71,8 +71,6 @@ export interface MqttBridgeOptions {
   readonly base?: string | undefined;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
-  /** The untrimmed line from the password file. Tried if the broker rejects `password`. */
-  readonly verbatimPassword?: string | undefined;
   /** Also publish the data of znodes that `world:anyone` may not read. */
   readonly publishesAll?: boolean;
   /** picket.mqtt.include and picket.mqtt.exclude. */
@@ -189,8 +187,8 @@ export class MqttBridge {
       },
       onAuthorized: () => this.onAuthorized(),
     };
-    const { tls, username, password, verbatimPassword } = options;
-    const broker = { url, tls, username, password, verbatimPassword, limits: this.limits, log };
+    const { tls, username, password } = options;
+    const broker = { url, tls, username, password, limits: this.limits, log };
     this.link =
       options.newLink?.(events) ??
       new MqttLink({

@@ -29,7 +29,6 @@ import {
   reduceFeatures,
 } from './connect-features.ts';
 import type { BridgeLimits } from './limits.ts';
-import { isLoginRefused } from './reason-codes.ts';
 import { RefusalLog } from './refusal-log.ts';
 
 /** Delay before a requested reconnect. */
@@ -59,8 +58,6 @@ export interface LinkOptions extends LinkEvents {
   readonly clientId: () => string;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
-  /** The untrimmed password from its file, in case the surrounding whitespace is part of it. */
-  readonly verbatimPassword?: string | undefined;
   /** The last will: the broker publishes it, retained, if this server disconnects uncleanly. */
   readonly will: () => RetainedMessage | undefined;
   readonly limits: BridgeLimits;
@@ -82,7 +79,6 @@ export class MqttLink implements BrokerLink {
   private stopReloading: Cancel | undefined;
   private isStopped = false;
   private readonly loggedReasons = new Set<string>();
-  private usesVerbatimPassword = false;
   private backoffMs: number;
   private upSinceMs = 0;
   private rejectedSinceMs: number | undefined;
@@ -237,8 +233,7 @@ export class MqttLink implements BrokerLink {
   }
 
   private credentials(): Pick<IClientOptions, 'username' | 'password'> {
-    const { username, verbatimPassword } = this.options;
-    const password = this.usesVerbatimPassword ? verbatimPassword : this.options.password;
+    const { username, password } = this.options;
     return {
       ...(username === undefined ? {} : { username }),
       ...(password === undefined ? {} : { password }),
@@ -280,10 +275,6 @@ export class MqttLink implements BrokerLink {
     if (features !== undefined) {
       this.connect(features);
       return;
-    }
-    const hasOtherPassword = this.options.verbatimPassword !== undefined;
-    if (hasOtherPassword && !end.wasUp && isLoginRefused(end.reasonCode)) {
-      this.usesVerbatimPassword = !this.usesVerbatimPassword;
     }
     const { failover } = this.options.limits;
     const isAbsent =

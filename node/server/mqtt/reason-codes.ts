@@ -42,10 +42,6 @@ const UNRELATED_TO_PACKETS: Codes = [
   ...MOVED,
 ];
 
-export function isLoginRefused(connackCode: number | undefined): boolean {
-  return LOGIN_REFUSED.includes(connackCode);
-}
-
 /** Whether the broker would refuse the same message again. */
 export function isFinalRefusal(pubackCode: number): boolean {
   return FINAL_REFUSALS.includes(pubackCode);
@@ -62,7 +58,7 @@ export function mayBeClientIdConflict(loss: ConnectionLoss | undefined): boolean
 }
 
 export function remedyFor(code: number, isLoggedIn: boolean): string | undefined {
-  if (!isLoggedIn && isLoginRefused(code)) {
+  if (!isLoggedIn && LOGIN_REFUSED.includes(code)) {
     return 'check picket.mqtt.username and picket.mqtt.passwordFile';
   }
   if (MOVED.includes(code)) return 'change picket.mqtt.url';

@@ -22,7 +22,6 @@ export function runTrial(
   payload: () => Payload,
   onResult: (result: TrialResult) => void,
 ): Cancel {
-  let attempts = 0;
   let isSent = false;
   let isEnded = false;
   const end = (): void => {
@@ -43,8 +42,7 @@ export function runTrial(
         link.publish(topic, payload(), false, () => finish('accepted'));
       }),
     onDown: (loss) => finish(isSent && loss?.isTimeout === false ? 'disconnected' : 'unknown'),
-    // The second attempt tries the untrimmed password (`LinkOptions.verbatimPassword`).
-    onUnreachable: () => ++attempts === 2 && finish('unknown'),
+    onUnreachable: () => finish('unknown'),
     onMessage() {},
   });
   link.start();

@@ -55,7 +55,7 @@ export class KeyCheck {
   /** Adds the key check fields to an outgoing message. */
   annotateOutgoing(link: number, message: ZabMessage): ZabMessage {
     if (message.type === 'learnerInfo')
-      return { ...message, keyProof: computeProof(this.options.clusterKey, message.boot) };
+      return { ...message, keyProof: computeProof(this.options.clusterKey?.first, message.boot) };
     if (message.type !== 'leaderInfo' || this.links.get(link)?.differs !== true) return message;
     return { ...message, keyDiffers: true };
   }

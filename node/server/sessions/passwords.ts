@@ -19,7 +19,7 @@ import { PASSWORD_BYTES, sessionPassword } from '../../core/tree/sessions/sessio
 export function issuePassword(id: SessionId, key: ClusterKey | undefined): Buffer {
   if (!isKeyedSession(id)) return Buffer.from(sessionPassword(id));
   invariant(key !== undefined, 'a keyed session is only served with a cluster key');
-  return keyedPassword(id, key);
+  return keyedPassword(id, key.first);
 }
 
 export function verifyPassword(

@@ -26,7 +26,7 @@ import type { ServerExit } from '../servers/server-home.ts';
 import { RecordingLog } from '../system/recording-log.ts';
 import type { Plug } from './plug-relay.ts';
 
-export const KEY = Buffer.from('a key that only these boards have');
+export const KEY = { first: Buffer.from('a key that only these boards have') };
 
 export const TEST_TIMEOUTS: Partial<PowerTimeouts> = {
   pollMs: 50,
@@ -38,7 +38,7 @@ export const TEST_TIMEOUTS: Partial<PowerTimeouts> = {
 
 export interface HostOptions {
   readonly relays?: ReadonlyMap<number, Relay>;
-  readonly key?: Uint8Array | undefined;
+  readonly key?: HostContext['clusterKey'];
   readonly timeouts?: Partial<PowerTimeouts>;
   readonly clock?: Clock;
   /** If true, the agent's shutdown command succeeds, but the board does not halt. */

@@ -28,7 +28,7 @@ const control = new PowerControl(
     config,
     clock: systemClock,
     log: { debug: print, info: print, warn: print, error: print },
-    clusterKey: Buffer.from('the key of the power host program'),
+    clusterKey: { first: Buffer.from('the key of the power host program') },
     server: {
       message: null,
       send: () => undefined,

@@ -205,7 +205,7 @@ export class ClientServiceHarness {
     const text = ['dataDir=/data', 'clientPort=2181', ...SERVERS, ...lines].join('\n');
     const { config } = loadConfig(text, {
       file: 'zoo.cfg',
-      readText: (file) => ({ '/data/myid': `${sid}`, '/key': String(clusterKey) })[file],
+      readText: (file) => ({ '/data/myid': `${sid}`, '/key': String(clusterKey?.first) })[file],
       hostNames: [],
     });
     this.clients = new ClientService({

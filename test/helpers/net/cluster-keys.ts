@@ -5,8 +5,7 @@ export const OLD_KEY = 'the cluster key before the rotation';
 export const NEW_KEY = 'the cluster key after the rotation';
 
 export function clusterKey(first: string, second?: string): ClusterKey {
-  const key = Buffer.from(first);
-  return second === undefined ? key : Object.assign(key, { second: Buffer.from(second) });
+  return { first: Buffer.from(first), ...(second && { second: Buffer.from(second) }) };
 }
 
 /** The keys before a rotation, and after each of its three steps. */
@@ -18,10 +17,3 @@ export function rotation(from = OLD_KEY, to = NEW_KEY): ClusterKey[] {
 export const ROTATION_PAIRS = rotation().flatMap((from, i, keys) =>
   keys.flatMap((to, j) => (Math.abs(i - j) <= 1 ? [{ from, to, name: `step ${i} to ${j}` }] : [])),
 );
-
-/** The same pairs, and each again with one side as version 0.2.0, which ignores a second key. */
-export const MIXED_ROTATION_PAIRS = ROTATION_PAIRS.flatMap(({ from, to, name }) => [
-  { from, to, name },
-  { from: Buffer.from(from), to, name: `${name}, from 0.2.0` },
-  { from, to: Buffer.from(to), name: `${name}, to 0.2.0` },
-]);

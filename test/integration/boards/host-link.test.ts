@@ -19,7 +19,7 @@ import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
-const key = Buffer.from('the key of these two boards');
+const key = { first: Buffer.from('the key of these two boards') };
 const OFF: PowerCommand = { ...createCommand('off', 3), forMs: 60_000 };
 const host = '127.0.0.1';
 
@@ -93,7 +93,7 @@ it('frees the slots of senders that never close their connections', async (test)
     const socket = net.connect({ host, port, allowHalfOpen: true });
     test.after(() => socket.destroy());
     const [challenge] = await once(socket, 'data');
-    socket.write(signCommand(createCommand('status'), [1, 2], challenge, key).frame);
+    socket.write(signCommand(createCommand('status'), [1, 2], challenge, key.first).frame);
     await once(socket.resume(), 'end');
   }
   const { end, text } = await createSender(port).request(2, createCommand('status'));

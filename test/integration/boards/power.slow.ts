@@ -307,7 +307,7 @@ describe('picket power', () => {
     const [, entrySid, targetSid] = await findRoles();
     const [thirdSid = 0] = [1, 2, 3].filter((sid) => sid !== entrySid && sid !== targetSid);
     const [relay, remoteRelay] = [createRelay(targetSid), createRelay(thirdSid)];
-    const key = Buffer.from('a key that nobody else has');
+    const key = { first: Buffer.from('a key that nobody else has') };
     await boards.startHost(entrySid, { relays: new Map([[targetSid, relay]]), key });
     await boards.startHost(targetSid, { relays: new Map([[thirdSid, remoteRelay]]) });
     const refusal = `host agent of board ${targetSid} rejects commands from this board: .*keyFile`;

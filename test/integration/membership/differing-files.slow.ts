@@ -31,7 +31,7 @@ async function start(
   const server = new LocalServer(
     sid,
     text,
-    key === undefined ? {} : { clusterKey: Buffer.from(key) },
+    key === undefined ? {} : { clusterKey: { first: Buffer.from(key) } },
   );
   t.after(() => server.stop().then(() => home.remove()));
   await server.start();

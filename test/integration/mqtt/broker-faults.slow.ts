@@ -245,21 +245,6 @@ describe('MQTT bridge with a faulty broker', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('a password with a trailing space is also tried untrimmed', async () => {
-    const broker = await startAedes();
-    const passwords: string[] = [];
-    broker.aedes.authenticate = (_client, _username, password, done) => {
-      passwords.push(String(password));
-      done(null, String(password) === 'pw ');
-    };
-    await startLeadingBridge(broker.url, tree, {
-      username: 'u',
-      password: 'pw',
-      verbatimPassword: 'pw ',
-    });
-    assert.deepEqual(passwords, ['pw', 'pw ']);
-  });
-
   test('without a broker, memory stays bounded and stop returns promptly', async () => {
     const [port = 0] = await claimPorts(1);
     const bridge = startBridge(`mqtt://127.0.0.1:${port}`, tree, 1, {

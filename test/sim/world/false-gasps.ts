@@ -89,7 +89,11 @@ export class FalseGasps {
     const bootId = bootIdOf(subject);
     if (bootId === undefined) return;
     const { sid, host } = subject;
-    const bytes = encodeGasp({ sid, boot: bootId, reason: 'forged (simulated)' }, 0, CLUSTER_KEY);
+    const bytes = encodeGasp(
+      { sid, boot: bootId, reason: 'forged (simulated)' },
+      0,
+      CLUSTER_KEY.first,
+    );
     for (const other of this.boards) {
       if (other === subject || this.prng.oneIn(4)) continue;
       const to = { host: other.host.address, port: other.electionPort };

@@ -115,7 +115,7 @@ export class HostAgents {
     this.onDyingGasp?.(sender, incarnation);
     const { host } = sender;
     for (let count = 0; count < COPIES; count += 1) {
-      const bytes = encodeGasp({ ...incarnation, reason }, count, CLUSTER_KEY);
+      const bytes = encodeGasp({ ...incarnation, reason }, count, CLUSTER_KEY.first);
       for (const other of boards) {
         if (other.sid === incarnation.sid) continue;
         const to = { host: other.host.address, port: other.electionPort };

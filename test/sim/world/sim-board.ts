@@ -46,7 +46,7 @@ export interface BoardOptions {
 }
 
 /** Shared by all simulated ensembles. */
-export const CLUSTER_KEY = Buffer.from('the key of a simulated cluster');
+export const CLUSTER_KEY = { first: Buffer.from('the key of a simulated cluster') };
 
 /** Short, so that a board rejoins within a run. */
 const REJOIN_BACKOFF: RejoinTimeouts = {

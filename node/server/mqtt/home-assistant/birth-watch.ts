@@ -4,7 +4,7 @@
  */
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { BridgeLimits } from '../limits.ts';
-import { ATTEMPTS_MAX, openQuietLink, type QuietLinkOptions } from './publish-batch.ts';
+import { openQuietLink, type QuietLinkOptions } from './publish-batch.ts';
 
 interface BirthWatchOptions extends QuietLinkOptions {
   readonly clock: Timers;
@@ -25,11 +25,10 @@ export function watchBirth(
     cancel = options.clock.after(options.limits.discoveryRetryMs, listen);
   };
   const listen = (): void => {
-    let attempts = 0;
     const link = openQuietLink(options, '-birth', {
       onUp: () => link.subscribe(`${prefix}/status`, 0, (refusal) => refusal && retryLater()),
       onDown: (loss) => loss && retryLater(),
-      onUnreachable: () => ++attempts === ATTEMPTS_MAX && retryLater(),
+      onUnreachable: retryLater,
       onMessage: (_topic, payload, isRetained) => !isRetained && BIRTH.equals(payload) && onBirth(),
     });
     cancel = () => void link.stop();

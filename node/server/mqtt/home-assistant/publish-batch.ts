@@ -21,9 +21,6 @@ export interface BatchResult {
   readonly problem: string;
 }
 
-/** Two, so that the link can also try the untrimmed password (`LinkOptions.verbatimPassword`). */
-export const ATTEMPTS_MAX = 2;
-
 /** `messages` holds the payloads by topic. After a cancellation, `onDone` does not run. */
 export function publishBatch(
   options: QuietLinkOptions,
@@ -33,7 +30,6 @@ export function publishBatch(
   const remaining = [...messages];
   const accepted = new Set<string>();
   let problem = '';
-  let attempts = 0;
   let isEnded = false;
   const end = (): void => {
     if (!isEnded) void link.stop();
@@ -58,7 +54,7 @@ export function publishBatch(
   const events: LinkEvents = {
     onUp: publishNext,
     onDown: (loss) => finish(loss?.reason ?? 'connection closed'),
-    onUnreachable: (reason) => ++attempts === ATTEMPTS_MAX && finish(reason),
+    onUnreachable: finish,
     onMessage: () => undefined,
   };
   const link = openQuietLink(options, '-discovery', events);

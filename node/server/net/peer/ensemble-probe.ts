@@ -113,7 +113,7 @@ export class EnsembleProbe {
     this.readLines(socket, this.calls, own.needsRepair ? RESPONSE_CHARS_MAX : CHARS_MAX, (line) => {
       if (calleeBoot === undefined) {
         calleeBoot = line;
-        socket.write(seal(own, calleeBoot, clusterKey));
+        socket.write(seal(own, calleeBoot, clusterKey?.first));
         return;
       }
       const { report, isAuthentic } = this.open(line);
@@ -183,7 +183,7 @@ export class EnsembleProbe {
   private open(line: string): {
     report: EnsembleReport | null;
     isAuthentic: boolean;
-    key: ClusterKey | undefined;
+    key: Uint8Array | undefined;
   } {
     const { sid, boot, clusterKey } = this.options;
     const [body = '', macText = ''] = line.split(' ');
@@ -198,12 +198,12 @@ export class EnsembleProbe {
   }
 }
 
-function seal(report: EnsembleReport, receiverBoot: string, key: ClusterKey | undefined): Buffer {
+function seal(report: EnsembleReport, receiverBoot: string, key: Uint8Array | undefined): Buffer {
   const body = Buffer.from(encodeEnsembleReport(report)).toString('base64');
   const mac = key === undefined ? '' : sign(body, receiverBoot, key).toString('base64');
   return Buffer.from(`${body} ${mac}\n`, 'latin1');
 }
 
-function sign(body: string, receiverBoot: string, key: ClusterKey): Buffer {
+function sign(body: string, receiverBoot: string, key: Uint8Array): Buffer {
   return createHmac('sha256', key).update(`picket ensemble probe ${receiverBoot} ${body}`).digest();
 }

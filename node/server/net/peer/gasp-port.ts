@@ -11,7 +11,7 @@
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { decodeCbor, encodeCbor } from '../../../common/formats/cbor.ts';
-import { type ClusterKey, keyVariants } from '../../../core/boards/key-forms.ts';
+import { acceptedKeys, type ClusterKey } from '../../../core/boards/key-forms.ts';
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
 import { type Bindable, Listener, type ListenPolicy } from '../listener.ts';
@@ -90,17 +90,15 @@ export class GaspPort {
     await this.listener.start();
     // Warm up the codec and HMAC, whose first use takes milliseconds.
     const { sid, boot, key } = this.options;
-    decodeGasp(encodeGasp({ sid, boot, reason: '' }, 0, key), key);
+    decodeGasp(encodeGasp({ sid, boot, reason: '' }, 0, key.first), key);
   }
 
   /** Sends the gasp to all peers at cached addresses: a failing board has no time for DNS. */
   broadcast(reason: string): void {
     const { sid, boot, key, peers } = this.options;
     for (let count = 0; count < COPIES; count += 1) {
-      for (const keyVariant of keyVariants(key)) {
-        const bytes = encodeGasp({ sid, boot, reason }, count, keyVariant);
-        for (const to of peers.values()) this.port?.send(bytes, to);
-      }
+      const bytes = encodeGasp({ sid, boot, reason }, count, key.first);
+      for (const to of peers.values()) this.port?.send(bytes, to);
     }
   }
 
@@ -125,9 +123,9 @@ export class GaspPort {
   }
 
   /**
-   * Warns about a rejected datagram unless it is a copy of an accepted gasp. A peer signs one copy
-   * with each of its `keyVariants`, so some copies may fail verification here, before or after a
-   * valid copy arrives.
+   * Warns about a rejected datagram unless it is a copy of an accepted gasp. A 0.8.0 peer also signs
+   * copies with its second key and its untrimmed key, which may fail verification here, before or
+   * after a valid copy arrives.
    */
   private warnUnlessCopy(from: string, atMs: number): void {
     for (const accepted of this.accepted.values()) {
@@ -151,7 +149,7 @@ export function decodeGasp(bytes: Uint8Array, key: ClusterKey): Gasp | null {
   const body = bytes.subarray(0, bytes.length - MAC_BYTES);
   const mac = bytes.subarray(bytes.length - MAC_BYTES);
   // Authenticate before decoding anything.
-  if (!keyVariants(key).some((it) => timingSafeEqual(computeMac(body, it), mac))) return null;
+  if (!acceptedKeys(key).some((it) => timingSafeEqual(computeMac(body, it), mac))) return null;
   let item: unknown;
   try {
     item = decodeCbor(body);

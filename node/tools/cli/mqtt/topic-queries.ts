@@ -30,13 +30,7 @@ export async function fetchBridgeId(server: Endpoint): Promise<string | undefine
 export async function openCursor(mqtt: MqttConfig): Promise<CursorClient> {
   const { passwordFile: file } = mqtt;
   const password = file === undefined ? undefined : readSecret(file, MQTT_PASSWORD);
-  try {
-    return await CursorClient.open(mqtt, password?.text);
-  } catch (error) {
-    // The broker may accept only the raw, untrimmed password: see `Secret.verbatim`.
-    if (password?.verbatim === undefined) throw error;
-    return await CursorClient.open(mqtt, password.verbatim);
-  }
+  return await CursorClient.open(mqtt, password?.text);
 }
 
 export function takeOverCommand(configFile: string): string {

@@ -47,7 +47,7 @@ export function readSharedFiles(board: LocalBoard): SharedFiles {
   const password = passwordFile === undefined ? undefined : readSecret(passwordFile, MQTT_PASSWORD);
   return {
     users: config.sasl.jaasFile === undefined ? undefined : [...readUsers(board)],
-    brokerPassword: password?.verbatim ?? password?.text,
+    brokerPassword: password?.text,
     brokerCa: caFile === undefined ? undefined : readCertificates(caFile),
   };
 }

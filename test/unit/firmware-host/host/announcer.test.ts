@@ -10,7 +10,7 @@ import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../../helpers/system/processes.ts';
 import { RecordingLog } from '../../../helpers/system/recording-log.ts';
 
-const KEY = Buffer.from('a secret of sixteen bytes or more');
+const KEY = { first: Buffer.from('a secret of sixteen bytes or more') };
 const INCARNATIONS = new Map([
   [1, 'run of 1'],
   [2, 'run of 2'],
@@ -47,7 +47,7 @@ describe("the host agent's announcer", () => {
     for (const socket of sockets) socket.close();
   });
 
-  async function start(clusterKey: Buffer | undefined): Promise<void> {
+  async function start(clusterKey: typeof KEY | undefined): Promise<void> {
     const config = { sid: 1, servers };
     announcer = new Announcer({ config, clusterKey, network: systemNetwork, timers, log });
     await announcer.start();
@@ -62,12 +62,6 @@ describe("the host agent's announcer", () => {
       new Set(received),
       new Set([2, 3].map((sid) => `${sid} receives run of 1: it hung`)),
     );
-  });
-
-  it("signs gasps also for servers that keep the key file's byte-order mark", async () => {
-    await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
-    announcer.announceProcessExit('p1', 'it hung');
-    await eventually('the dying gasp', () => received.includes('2 receives run of 1: it hung'));
   });
 
   it('also notifies the local server when another board loses power', async () => {

@@ -17,36 +17,31 @@ import {
 } from '../../../../firmware-host/host/power/remote-agents.ts';
 import { systemClock } from '../../../../node/common/system/system-clock.ts';
 import type { ClusterKey } from '../../../../node/core/boards/key-forms.ts';
-import {
-  clusterKey,
-  MIXED_ROTATION_PAIRS,
-  NEW_KEY,
-  OLD_KEY,
-} from '../../../helpers/net/cluster-keys.ts';
+import { clusterKey, NEW_KEY, OLD_KEY, ROTATION_PAIRS } from '../../../helpers/net/cluster-keys.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';
 import { RawServer, RawSocket } from '../../../helpers/net/raw-sockets.ts';
 import { TcpProxy } from '../../../helpers/net/tcp-proxy.ts';
 import { eventually } from '../../../helpers/system/processes.ts';
 import { RecordingLog } from '../../../helpers/system/recording-log.ts';
 
-const KEY = Buffer.from('a key that only these hosts have');
+const KEY = clusterKey('a key that only these hosts have');
 const OFF: PowerCommand = { deed: 'off', sid: 3, forMs: 60_000, isNow: true, anyway: null };
 const PREFIX = 4;
 
 describe('an authenticated command', () => {
   const challenge = createChallenge();
-  const { frame, mac } = signCommand(OFF, [1, 2], challenge, KEY);
+  const { frame, mac } = signCommand(OFF, [1, 2], challenge, KEY.first);
   const content = frame.subarray(PREFIX);
 
   it('is accepted by its intended receiver', () => {
     const verified = verifyCommand(content, 2, challenge, KEY);
-    const expected: typeof verified = { command: OFF, fromSid: 1, mac, key: KEY };
+    const expected: typeof verified = { command: OFF, fromSid: 1, mac, key: KEY.first };
     assert.deepEqual(verified, expected);
   });
 
   it('is rejected with another receiver, key or challenge, or if modified', () => {
     assert.equal(verifyCommand(content, 3, challenge, KEY), null);
-    assert.equal(verifyCommand(content, 2, challenge, Buffer.from('another key')), null);
+    assert.equal(verifyCommand(content, 2, challenge, clusterKey('another key')), null);
     assert.equal(verifyCommand(content, 2, createChallenge(), KEY), null);
     for (let at = 0; at < content.length; at += 1) {
       const changed = Buffer.from(content);
@@ -60,11 +55,11 @@ describe('an authenticated command', () => {
 
   it('has responses that are bound to the command and their sequence number', () => {
     const message = { type: 'outcome', outcome: outcome('done', 'Board 3 is off.') } as const;
-    const response = signResponse(message, 4, mac, KEY).subarray(PREFIX);
-    assert.deepEqual(verifyResponse(response, 4, mac, KEY), message);
-    assert.equal(verifyResponse(response, 5, mac, KEY), null);
-    const resigned = signCommand(OFF, [1, 2], challenge, KEY);
-    assert.equal(verifyResponse(response, 4, resigned.mac, KEY), null);
+    const response = signResponse(message, 4, mac, KEY.first).subarray(PREFIX);
+    assert.deepEqual(verifyResponse(response, 4, mac, KEY.first), message);
+    assert.equal(verifyResponse(response, 5, mac, KEY.first), null);
+    const resigned = signCommand(OFF, [1, 2], challenge, KEY.first);
+    assert.equal(verifyResponse(response, 4, resigned.mac, KEY.first), null);
     assert.equal(verifyCommand(response, 2, challenge, KEY), null);
   });
 });
@@ -141,7 +136,7 @@ describe('the TCP port for other host agents', () => {
   });
 
   it('executes a command once in every step of a key rotation', async () => {
-    for (const { from, to, name } of MIXED_ROTATION_PAIRS) {
+    for (const { from, to, name } of ROTATION_PAIRS) {
       const { text } = await createClient(await start(to), from).request(2, OFF);
       assert.deepEqual([text, executed.splice(0)], ['It is done.', [OFF]], name);
     }

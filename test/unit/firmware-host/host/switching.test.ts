@@ -33,7 +33,7 @@ const DETECTION_MS = 10_000;
 const STEP_MS = 50;
 const CYCLE_NOW = { forMs: 5000, isNow: true };
 const DEFAULT_CYCLE = { forMs: 5000, isDefaultTime: true };
-const KEY = Buffer.from('the key of these boards');
+const KEY = { first: Buffer.from('the key of these boards') };
 
 /** Simulates board 2 and its relay. */
 class SwitchedBoard {

@@ -9,20 +9,20 @@ import {
   type Gasp,
   GaspPort,
 } from '../../../../node/server/net/peer/gasp-port.ts';
-import { MIXED_ROTATION_PAIRS } from '../../../helpers/net/cluster-keys.ts';
+import { clusterKey, ROTATION_PAIRS } from '../../../helpers/net/cluster-keys.ts';
 import { VirtualTime } from '../../../helpers/sim/virtual-time.ts';
 import { RecordingLog } from '../../../helpers/system/recording-log.ts';
 import { Crystal, SimClock } from '../../../sim/world/sim-clock.ts';
 import { SimMachine } from '../../../sim/world/sim-machine.ts';
 import { SimNetwork } from '../../../sim/world/sim-network.ts';
 
-const KEY = Buffer.from('a key that all peers of this test share');
+const KEY = clusterKey('a key that all peers of this test share');
 const GASP: Gasp = { sid: 3, boot: '00ff', reason: 'the power is failing' };
 
 describe('a gasp', () => {
   test('round-trips, whichever copy arrives', () => {
     for (const count of [0, 1, 2]) {
-      assert.deepEqual(decodeGasp(encodeGasp(GASP, count, KEY), KEY), GASP);
+      assert.deepEqual(decodeGasp(encodeGasp(GASP, count, KEY.first), KEY), GASP);
     }
   });
 
@@ -32,7 +32,7 @@ describe('a gasp', () => {
   });
 
   test('is rejected if any bit is flipped', () => {
-    const bytes = encodeGasp(GASP, 0, KEY);
+    const bytes = encodeGasp(GASP, 0, KEY.first);
     for (let bit = 0; bit < 8 * bytes.length; bit += 1) {
       const damaged = Buffer.from(bytes);
       damaged[bit >> 3] = (damaged[bit >> 3] ?? 0) ^ (1 << (bit & 7));
@@ -41,7 +41,7 @@ describe('a gasp', () => {
   });
 
   test('is rejected if it is truncated, extended or empty', () => {
-    const bytes = encodeGasp(GASP, 0, KEY);
+    const bytes = encodeGasp(GASP, 0, KEY.first);
     for (let length = 0; length < bytes.length; length += 1) {
       assert.equal(decodeGasp(bytes.subarray(0, length), KEY), null, `${length} bytes`);
     }
@@ -51,7 +51,7 @@ describe('a gasp', () => {
 
   test('has a reason of bounded length', () => {
     const gasp = { ...GASP, reason: 'x'.repeat(5000) };
-    assert.equal(decodeGasp(encodeGasp(gasp, 0, KEY), KEY)?.reason.length, 200);
+    assert.equal(decodeGasp(encodeGasp(gasp, 0, KEY.first), KEY)?.reason.length, 200);
   });
 });
 
@@ -104,7 +104,7 @@ describe('the gasp port', () => {
   test('warns once about datagrams signed with another key', async () => {
     const lan = new Lan();
     await lan.port(1);
-    const foreignPort = await lan.port(3, Buffer.from('another key, of another cluster'));
+    const foreignPort = await lan.port(3, clusterKey('another key, of another cluster'));
     foreignPort.broadcast('hot');
     lan.time.runFor(100);
     assert.deepEqual(lan.received, []);
@@ -113,20 +113,26 @@ describe('the gasp port', () => {
     ]);
   });
 
-  test('does not warn about copies signed for older peers, in any order of arrival', async () => {
-    const lan = new Lan();
-    await lan.port(1);
-    await lan.port(2);
-    const verbatim = Buffer.from(KEY.toString(), 'utf16le');
-    const sender = await lan.port(3, Object.assign(Buffer.from(KEY), { verbatim }));
-    sender.broadcast('hot');
-    lan.time.runFor(100);
-    assert.ok(lan.received.length >= 2);
-    assert.deepEqual(lan.log.lines, []);
+  test('does not warn about the copies of a 0.8.0 peer under its other keys', async () => {
+    for (const keys of [
+      [KEY, clusterKey('another')],
+      [clusterKey('another'), KEY],
+    ]) {
+      const lan = new Lan();
+      await lan.port(1);
+      const key = { first: KEY.first };
+      const sender = await lan.port(3, key);
+      for (const { first } of keys) {
+        key.first = first;
+        sender.broadcast('hot');
+      }
+      lan.time.runFor(100);
+      assert.deepEqual([lan.received[0]?.sid, lan.log.lines], [3, []]);
+    }
   });
 
   test('delivers without a warning in every step of a key rotation', async () => {
-    for (const { from, to, name } of MIXED_ROTATION_PAIRS) {
+    for (const { from, to, name } of ROTATION_PAIRS) {
       const lan = new Lan();
       await lan.port(1, to);
       (await lan.port(3, from)).broadcast('hot');

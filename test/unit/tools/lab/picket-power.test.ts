@@ -43,7 +43,7 @@ async function startAgent(t: TestContext, sid: number, port: number, relays: Map
     restart: () => false,
   };
   const { config } = loadConfigFile(file);
-  const clusterKey = Buffer.from('the key of these boards');
+  const clusterKey = { first: Buffer.from('the key of these boards') };
   const agent = new PowerControl(
     { config, clock: systemClock, log: new RecordingLog(), clusterKey, server: peer },
     {

@@ -24,16 +24,16 @@ const KEY_REMEDY = 'use the same picket.cluster.keyFile on all servers';
 
 export class ClusterTls implements TlsMethod {
   private readonly sid: number;
-  private readonly key: ClusterKey;
+  private readonly key: Uint8Array;
   private readonly keyId: string;
-  private readonly keysById: ReadonlyMap<string, ClusterKey>;
+  private readonly keysById: ReadonlyMap<string, Uint8Array>;
   private readonly secureContext: tls.SecureContext;
   private readonly acceptors: Readonly<Record<PeerPortName, TlsAcceptor>>;
 
   constructor(sid: number, key: ClusterKey, timeoutMs: number, timers: Timers) {
     this.sid = sid;
-    this.key = key;
-    this.keyId = deriveKeyId(key);
+    this.key = key.first;
+    this.keyId = deriveKeyId(key.first);
     this.keysById = new Map(acceptedKeys(key).map((it) => [deriveKeyId(it), it]));
     this.secureContext = tls.createSecureContext(pskContextOptions());
     // The context has no certificate, so no handshake can succeed without a key.
@@ -91,11 +91,11 @@ export class ClusterTls implements TlsMethod {
   }
 }
 
-function deriveKeyId(key: ClusterKey): string {
+function deriveKeyId(key: Uint8Array): string {
   return Buffer.from(hkdfSync('sha256', key, '', 'picket cluster key id', 8)).toString('hex');
 }
 
-function derivePsk(key: ClusterKey, port: PeerPortName, sid: number): Buffer {
+function derivePsk(key: Uint8Array, port: PeerPortName, sid: number): Buffer {
   return Buffer.from(hkdfSync('sha256', key, '', `picket cluster tls ${port} ${sid}`, 32));
 }
 
