@@ -1,5 +1,5 @@
 /**
- * The `picket.*` keys keep the values, messages and traits that Picket 0.7.0 gave them. The fixture
+ * The `picket.*` keys keep the values, messages and traits that Picket 0.8.0 gave them. The fixture
  * explains its format. Keys, fields and traits that it never names are not compared.
  */
 import assert from 'node:assert/strict';
@@ -12,10 +12,7 @@ import { readConfig } from '../../../../node/common/config/load-config.ts';
 import { isRefusedIfNew } from '../../../../node/tools/management/checks/judge.ts';
 import { readFile } from '../../../helpers/repository/source-files.ts';
 
-const FIXTURE = readFile('test/fixtures/keys-0.7.0.txt')
-  .text.replace(/^(#.*)?\n/gm, '')
-  // 0.7.0 named the manual's pages as files.
-  .replace(/docs\/(\S+)\.md/g, 'see picket help $1');
+const FIXTURE = readFile('test/fixtures/keys-0.8.0.txt').text.replace(/^(#.*)?\n/gm, '');
 const FIELDS = new Set(FIXTURE.match(/(?<=^ {2})\S+(?= = )/gm));
 const TRAITS = `reloaded local defaultOnly perServer file secret secretFile clusterKeyFile freeText
   linkProtection access risky`.split(/\s+/) as Parameters<typeof hasTrait>[1][];
@@ -60,7 +57,7 @@ function describeChange(base: string, lines: string): string[] {
   ];
 }
 
-test('the keys of Picket 0.7.0 are read as they were', (context) => {
+test('the keys of Picket 0.8.0 are read as they were', (context) => {
   context.mock.method(process, 'constrainedMemory', () => 256 * 1024 * 1024);
   const entries = FIXTURE.trimEnd().split(/\n(?! )/);
   assert.ok(entries.length > 200);
