@@ -45,6 +45,8 @@ test('users come and go without a restart, for clients and the web UI', async ()
   const streamEnded = assert.rejects(stream.text());
   assert.equal(fs.statSync(board.path('jaas.conf')).mode & 0o7, 0);
   await board.refuses('user add bob', ExitCode.conflict, /exists already.*--password-file -/);
+  const [addEve, input] = ['user add eve --password-file -', '#\0a\0'];
+  await board.refuses(addEve, ExitCode.invalidInvocation, /input has zero bytes/, { input });
   await board.refuses('user add super', ExitCode.invalidInvocation, /reserved/);
 
   await board.succeeds('user remove bob');
