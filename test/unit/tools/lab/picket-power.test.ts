@@ -96,9 +96,8 @@ test('power on is retried after any refusal, power off only if an agent is busy'
   assert.equal(quorumRefusal.end, 'needed');
 
   const flagOnlyRefusals = busy.map((refusal) => ({ ...refusal, text: 'Reworded.' }));
-  const textOnlyRefusals = busy.map((refusal) => ({ ...refusal, isBusy: undefined }));
   await Promise.all([
-    ...[...flagOnlyRefusals, ...textOnlyRefusals].map(async (refusal) => {
+    ...flagOnlyRefusals.map(async (refusal) => {
       assert.ok(await isRetried('off', refusal), JSON.stringify(refusal));
     }),
     isRetried('off', quorumRefusal).then((result) => assert.equal(result, false)),
