@@ -8,6 +8,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { gzipSync } from 'node:zlib';
+import { packTar } from 'modern-tar';
 import { sendFourLetterWord } from '../../../client/session/four-letter-word.ts';
 import { WHOLE_FILE_KEY } from '../../../common/config/config-error.ts';
 import { configText } from '../../../common/config/config-text.ts';
@@ -35,7 +36,6 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { hasResponded, QUERY_TIMEOUT_MS, type Survey } from '../../management/members/survey.ts';
 import type { Examination } from './examination.ts';
 import { reportLines } from './report-text.ts';
-import { packTar } from './tar.ts';
 
 const HIDDEN = '(hidden)';
 
@@ -86,12 +86,14 @@ export async function writeBundle(file: string, { report, evidence }: Examinatio
     entries.set('history.txt', describeHistory(checked.config, redact));
     entries.set('files.txt', listDataFiles(checked.config));
   }
-  const files = Array.from(
-    entries,
-    ([name, text]) => [`picket-doctor/${name}`, `${text}\n`] as const,
+  const archive = await packTar(
+    Array.from(entries, ([name, text]) => {
+      const body = Buffer.from(`${text}\n`);
+      return { header: { name: `picket-doctor/${name}`, size: body.length }, body };
+    }),
   );
   try {
-    fs.writeFileSync(file, gzipSync(packTar(files)), { flag: 'wx', mode: 0o600 });
+    fs.writeFileSync(file, gzipSync(archive), { flag: 'wx', mode: 0o600 });
     const { SUDO_UID: uid, SUDO_GID: gid } = process.env;
     if (process.getuid?.() === 0 && uid && gid) fs.lchownSync(file, Number(uid), Number(gid));
   } catch (error) {
