@@ -1,9 +1,9 @@
 /** One HTTP request and its response, with security headers and memory accounting. */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { errorMessage } from '../../core/system-error.ts';
 import { EventStream } from './event-stream.ts';
 import { HttpError } from './http-error.ts';
-import { jsonSyntaxError } from './json-syntax-error.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Caller, Logins } from './logins.ts';
 import { identifySource, type Source, type TlsPeer } from './source.ts';
@@ -118,8 +118,13 @@ export class Exchange {
     const text = new TextDecoder().decode(body);
     try {
       return body.length === 0 ? undefined : JSON.parse(text);
-    } catch {
-      throw new HttpError(400, `The body has invalid JSON at ${jsonSyntaxError(text)}.`);
+    } catch (error) {
+      // Where V8 gives no position, it quotes the input, which may hold a password.
+      const problem = errorMessage(error).replace(
+        /^.*".*$/s,
+        'Unexpected token; check the quotes and commas',
+      );
+      throw new HttpError(400, `The body is not valid JSON: ${problem}.`);
     }
   }
 

@@ -73,7 +73,7 @@ async function testEditing(t: TestContext): Promise<void> {
   await ana.logIn();
   await ana.fill(/^Data/, '{"id":1,}');
   await ana.click('Review');
-  await ana.expectText('line 1, column 8: remove the trailing comma');
+  await ana.expectText('no longer valid JSON: Expected double-quoted property name');
   await ana.click('Back');
   await ana.fill(/^Data/, '{"id":1}');
   await client.setData('/json', '{"id":2}');

@@ -1,7 +1,7 @@
 /** The data editor: saves only if the version is unchanged, and keeps the input on a conflict. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { jsonSyntaxError } from '../../../../http/json-syntax-error.ts';
+import { errorMessage } from '../../../../../core/system-error.ts';
 import type { Content, ZnodeResponse } from '../../api-types.ts';
 import { decodeText } from '../../content.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
@@ -102,12 +102,19 @@ function Editor({
       <h3>Your change</h3>
       <Diff before={dataOf(latest)} after={draft} />
       {breaksJson && (
-        <p class="note warn">
-          The new data is no longer valid JSON: {jsonSyntaxError(text) ?? 'not an object or array'}.
-        </p>
+        <p class="note warn">The new data is no longer valid JSON: {jsonProblem(text)}.</p>
       )}
     </Form>
   );
+}
+
+function jsonProblem(text: string): string {
+  try {
+    JSON.parse(text);
+    return 'not an object or array';
+  } catch (error) {
+    return errorMessage(error);
+  }
 }
 
 function dataOf({ acl: _, ...content }: ZnodeResponse): Content {

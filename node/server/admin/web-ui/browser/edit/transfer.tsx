@@ -2,8 +2,8 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { errorMessage } from '../../../../../core/system-error.ts';
 import { nameOf } from '../../../../../core/tree/path.ts';
-import { jsonSyntaxError } from '../../../../http/json-syntax-error.ts';
 import type { Export, ImportPlan } from '../../api-types.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { put } from '../api.ts';
@@ -91,6 +91,6 @@ async function readJsonFile(file: File): Promise<unknown> {
     if (!/^\s*[{/#]/.test(text)) {
       throw new Error(`The file ${file.name} is not JSON: choose a file created by Export`);
     }
-    throw new Error(`The file ${file.name} has invalid JSON at ${jsonSyntaxError(text)}`);
+    throw new Error(`The file ${file.name} has invalid JSON: ${errorMessage(error)}`);
   }
 }
