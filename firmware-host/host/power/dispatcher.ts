@@ -8,10 +8,8 @@ import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../component.ts';
 import { denialReason, type PowerRequester } from './authorization.ts';
 import { cancelHint, PowerJob } from './job.ts';
+import { DISCHARGE_MS, OFF_MS_MAX, OFF_MS_MIN } from './off-times.ts';
 import {
-  DISCHARGE_MS,
-  OFF_MS_MAX,
-  OFF_MS_MIN,
   outcome,
   type PowerCommand,
   type PowerOutcome,

@@ -3,92 +3,95 @@
  * `picket power` and between host agents over the network.
  */
 
-import { fieldsOf, integerOf, itemsOf, textOf } from '../../../node/common/formats/json.ts';
+import * as v from 'valibot';
+import {
+  decode,
+  FLAG,
+  integer,
+  list,
+  object,
+  optional,
+  orNull,
+  text,
+} from '../../../node/common/formats/schema.ts';
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import type { Fields } from '../../../node/server/net/local/local-link.ts';
+import { OFF_MS_MAX, OFF_MS_MIN } from './off-times.ts';
 
 /** Only agents send `busy` (asks which board is being switched) and `shutDown` (halts a board). */
 export const POWER_ACTIONS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
 export type PowerAction = (typeof POWER_ACTIONS)[number];
 
-/** The longest off time, which is the maximum that the supervisor allows. */
-export const OFF_MS_MAX = 24 * 3_600_000;
-/** The shortest off time. After a shorter cut, a board might not restart. */
-export const OFF_MS_MIN = 5000;
-/**
- * How long a supply may keep a halted board powered without mains. An estimate: its capacitors hold
- * about 2.5 J, and it draws about 50 mW together with a Pi 5 that has `POWER_OFF_ON_HALT=1`.
- */
-export const DISCHARGE_MS = 60_000;
-
-export interface PowerCommand {
-  /** The action. The field name is part of the wire format. */
-  readonly deed: PowerAction;
-  /** The id of the board's server. Ignored by `status` and `busy`. */
-  readonly sid: number;
-  /** How long the power stays off. */
-  readonly forMs: number;
-  /**
-   * A `cycle` without `--for`: the agent that knows the relay may extend `forMs`. Versions before
-   * 0.7.0 ignore the field.
-   */
-  readonly isDefaultTime?: boolean;
-  /** `--now`: cuts the power without a shutdown. */
-  readonly isNow: boolean;
-  /** `--anyway`: the confirmation number from an earlier `needed` outcome, which it overrides. */
-  readonly anyway: number | null;
-  /**
-   * Identifies a command between host agents. After a lost connection, the sender can reattach to
-   * the command by sending `busy` with the same id. Version 0.2.0 ignores the field and answers
-   * `busy` with an empty text.
-   */
-  readonly id?: number;
-}
-
-/** The power state of one board. Null means unknown. */
-export interface PowerState {
-  readonly sid: number;
-  readonly relay: string;
-  readonly isOn: boolean | null;
-  /** How long it has been off. */
-  readonly offForMs: number | null;
-  readonly returnsInMs: number | null;
-  /** Why the state is unknown, or empty. */
-  readonly problem: string;
-}
-
 /** `needed`: the board is not safe to take down. `notHere`: another agent must switch it. */
 export const POWER_RESULTS = ['done', 'needed', 'failed', 'notHere'] as const;
 export type PowerResult = (typeof POWER_RESULTS)[number];
 
-export interface PowerOutcome {
-  /** The result code. The field name is part of the wire format. */
-  readonly end: PowerResult;
-  /** User-facing sentences. */
-  readonly text: string;
-  /** For `needed`: the confirmation number that overrides the refusal. */
-  readonly number: number | null;
-  /** The result of a `status` command. */
-  readonly boards: readonly PowerState[];
-  /** The result of a `busy` query: the board that is being switched. */
-  readonly switching: number | null;
-  /**
-   * With `failed`: another command is in progress, so this one can be retried later. Older host
-   * agents omit this field. Older clients look for "Try again after that" or "Try again when that
-   * is done" in `text` instead, so `text` must keep those phrases.
-   */
-  readonly isBusy: boolean;
-}
+const SID = integer(0, SID_MAX);
+const TEXT = text(600);
 
-export type PowerMessage =
+const COMMAND = v.pipe(
+  object({
+    /** The action. The field name is part of the wire format. */
+    deed: v.picklist(POWER_ACTIONS),
+    /** The id of the board's server. Ignored by `status` and `busy`. */
+    sid: SID,
+    /** How long the power stays off. */
+    forMs: integer(0, OFF_MS_MAX),
+    /** A `cycle` without `--for`: the agent that knows the relay may extend `forMs`. */
+    isDefaultTime: optional(v.boolean()),
+    /** `--now`: cuts the power without a shutdown. */
+    isNow: v.boolean(),
+    /** `--anyway`: the confirmation number of the `needed` outcome that it overrides. */
+    anyway: orNull(integer()),
+    /**
+     * Identifies a command between host agents. After a lost connection, the sender can reattach to
+     * the command by sending `busy` with the same id.
+     */
+    id: optional(integer()),
+  }),
+  v.check(({ deed, forMs }) => forMs >= OFF_MS_MIN || (deed !== 'off' && deed !== 'cycle')),
+);
+
+/** The power state of one board. Null means unknown. */
+const STATE = object({
+  sid: SID,
+  relay: TEXT,
+  isOn: orNull(v.boolean()),
+  /** How long it has been off. */
+  offForMs: orNull(integer()),
+  returnsInMs: orNull(integer()),
+  /** Why the state is unknown, or empty. */
+  problem: TEXT,
+});
+
+const OUTCOME = object({
+  /** The result code. The field name is part of the wire format. */
+  end: v.picklist(POWER_RESULTS),
+  /** User-facing sentences. */
+  text: TEXT,
+  /** For `needed`: the confirmation number that overrides the refusal. */
+  number: orNull(integer()),
+  /** The result of a `status` command. */
+  boards: list(STATE, SID_MAX + 1),
+  /** The result of a `busy` query: the board that is being switched. */
+  switching: orNull(SID),
+  /** With `failed`: another command is in progress, so this one can be retried later. */
+  isBusy: FLAG,
+});
+
+const MESSAGE = v.variant('type', [
   /** A user-facing description of the current step. */
-  | { readonly type: 'step'; readonly text: string }
-  /**
-   * A heartbeat. It also carries progress text, because version 0.2.0 rejects new message types.
-   */
-  | { readonly type: 'beat'; readonly text?: string }
-  | { readonly type: 'outcome'; readonly outcome: PowerOutcome };
+  object({ type: v.literal('step'), text: TEXT }),
+  /** A heartbeat, which may report progress on the current step. */
+  object({ type: v.literal('beat'), text: optional(TEXT) }),
+  object({ type: v.literal('outcome'), outcome: OUTCOME }),
+]);
+
+export type PowerCommand = v.InferOutput<typeof COMMAND>;
+export type PowerState = v.InferOutput<typeof STATE>;
+export type PowerOutcome = v.InferOutput<typeof OUTCOME>;
+export type PowerMessage = v.InferOutput<typeof MESSAGE>;
 
 /** `isProgress` marks a progress report on the current step, as opposed to a new step. */
 export type ReportProgress = (text: string, isProgress?: boolean) => void;
@@ -96,8 +99,6 @@ export type ReportProgress = (text: string, isProgress?: boolean) => void;
 /** The heartbeat interval during a command, and the timeout for declaring the agent hung. */
 export const HEARTBEAT_MS = 1000;
 export const HEARTBEAT_TIMEOUT_MS = 5000;
-
-const TEXT_MAX = 600;
 
 export function createCommand(action: PowerAction, sid = 0): PowerCommand {
   return { deed: action, sid, forMs: 0, isNow: false, anyway: null };
@@ -139,60 +140,10 @@ export function forwardProgress(message: PowerMessage, report: ReportProgress): 
 
 /** Returns null for an invalid command, or one from a later version. */
 export function decodePowerCommand(fields: Fields): PowerCommand | null {
-  const action = POWER_ACTIONS.find((known) => known === fields.get('deed'));
-  const sid = integerOf(fields.get('sid'), 0, SID_MAX);
-  const forMs = integerOf(fields.get('forMs'), 0, OFF_MS_MAX);
-  const isNow = fields.get('isNow');
-  if (action === undefined || sid === null || forMs === null || typeof isNow !== 'boolean')
-    return null;
-  const cutsPower = action === 'off' || action === 'cycle';
-  if (cutsPower && forMs < OFF_MS_MIN) return null;
-  const anyway = integerOf(fields.get('anyway'));
-  const time = fields.get('isDefaultTime') === true ? { forMs, isDefaultTime: true } : { forMs };
-  const command = { deed: action, sid, ...time, isNow, anyway };
-  const id = integerOf(fields.get('id'));
-  return id === null ? command : { ...command, id };
+  return decode(COMMAND, Object.fromEntries(fields));
 }
 
 /** Returns null for a message type that this version does not know. */
 export function decodePowerMessage(fields: Fields): PowerMessage | null {
-  switch (fields.get('type')) {
-    case 'beat':
-      return fields.has('text')
-        ? progressMessage(textOf(fields.get('text'), TEXT_MAX), true)
-        : { type: 'beat' };
-    case 'step':
-      return { type: 'step', text: textOf(fields.get('text'), TEXT_MAX) };
-    case 'outcome': {
-      const { end: rawEnd, text, ...rest } = fieldsOf(fields.get('outcome'));
-      const end = POWER_RESULTS.find((known) => known === rawEnd);
-      if (end === undefined) return null;
-      const { number, boards, switching, isBusy } = rest;
-      const extraFields = {
-        number: integerOf(number),
-        boards: itemsOf(boards, SID_MAX + 1).flatMap(decodePowerState),
-        switching: integerOf(switching, 0, SID_MAX),
-        isBusy: isBusy === true,
-      };
-      return { type: 'outcome', outcome: outcome(end, textOf(text, TEXT_MAX), extraFields) };
-    }
-    default:
-      return null;
-  }
-}
-
-function decodePowerState(item: unknown): PowerState[] {
-  const { sid, relay, isOn, offForMs, returnsInMs, problem } = fieldsOf(item);
-  const validSid = integerOf(sid, 0, SID_MAX);
-  if (validSid === null) return [];
-  return [
-    {
-      sid: validSid,
-      relay: textOf(relay, TEXT_MAX),
-      isOn: typeof isOn === 'boolean' ? isOn : null,
-      offForMs: integerOf(offForMs),
-      returnsInMs: integerOf(returnsInMs),
-      problem: textOf(problem, TEXT_MAX),
-    },
-  ];
+  return decode(MESSAGE, Object.fromEntries(fields));
 }

@@ -24,7 +24,7 @@ export interface EnsembleReport {
   readonly needsRepair?: boolean;
   /** The response to `needsRepair`. */
   readonly repair?: RepairResponse;
-  /** The sender's committed configuration, and its leader or -1. Absent up to version 0.4.0. */
+  /** The sender's committed configuration, and its leader or -1. Absent if it does not fit. */
   readonly configuration?: Ancestry & { readonly voters: VoterList; readonly leader: number };
   /** Only between a leader and its learners. */
   readonly succession?: Succession;

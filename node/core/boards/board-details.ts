@@ -1,6 +1,5 @@
 /** What is reported about a server's links, TLS, storage and sensors. */
 import { type CertificateExpiry, parseCertificateExpiries } from '../certificate-expiry.ts';
-import { VOLATILE_VOTER_REASON } from './board-format.ts';
 import { CLUSTER_TLS_STAGES, type ClusterTlsStage } from './cluster-tls.ts';
 import { type FailedDial, parseFailedDials, parseReason } from './failover-risks.ts';
 import { RESTART_OUTCOMES, type RestartOutcome } from './self-care.ts';
@@ -34,7 +33,7 @@ export interface BoardDetails {
 
 /** Copies the valid fields from a report, which may be untrusted. */
 export function pickBoardDetails(
-  report: Partial<Record<keyof BoardDetails | 'reason', unknown>>,
+  report: Partial<Record<keyof BoardDetails, unknown>>,
 ): BoardDetails {
   const { secureClientPort: port } = report;
   const isPort = typeof port === 'number' && Number.isInteger(port) && port > 0 && port <= 65_535;
@@ -48,9 +47,6 @@ export function pickBoardDetails(
   const onRestart = RESTART_OUTCOMES.find((outcome) => outcome === report.onRestart);
   const sensorProblem = parseReason(report.sensorProblem);
   const catchUp = parseReason(report.catchUp);
-  // Up to 0.5.0, only the reason says so.
-  const isDegradedByStorage =
-    report.isDegradedByStorage === true || report.reason === VOLATILE_VOTER_REASON;
   // Each view calls this for each board, and spreading costs much more than assigning.
   const details: { -readonly [Key in keyof BoardDetails]: BoardDetails[Key] } = {};
   if (isPort) details.secureClientPort = port;
@@ -60,7 +56,7 @@ export function pickBoardDetails(
   if (failedDials.length > 0) details.failedDials = failedDials;
   if (failoverRisk !== '') details.failoverRisk = failoverRisk;
   if (volatileStorage !== '') details.volatileStorage = volatileStorage;
-  if (isDegradedByStorage) details.isDegradedByStorage = true;
+  if (report.isDegradedByStorage === true) details.isDegradedByStorage = true;
   if (dataProblem !== '') details.dataProblem = dataProblem;
   if (onRestart !== undefined) details.onRestart = onRestart;
   if (sensorProblem !== '') details.sensorProblem = sensorProblem;

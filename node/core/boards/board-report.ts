@@ -108,7 +108,7 @@ export interface BoardSummary extends BoardDetails {
   readonly boot: string | null;
   /** Safe to take down: the other servers form a synchronized quorum without it. */
   readonly isSpare: boolean;
-  /** Absent unless the server is online, and both it and the leader run 0.3.0 or later. */
+  /** Absent unless the server is online and runs Picket. */
   readonly stats?: ServerStats;
 }
 
@@ -116,13 +116,13 @@ export interface BoardSummary extends BoardDetails {
 export interface BoardView extends BoardDetails {
   readonly sid: number;
   readonly host: string;
-  /** The host of its plain client port, if that is not `host`. Absent up to version 0.3.0. */
+  /** The host of its plain client port, if that is not `host`. */
   readonly clientHost?: string;
   /** Its client port, if the server line has one. */
   readonly clientPort: number | null;
   readonly isObserver: boolean;
   readonly role: BoardRole | null;
-  /** Null for ZooKeeper and earlier Picket versions, which do not report health. */
+  /** Null for ZooKeeper, which does not report health. */
   readonly health: Health | null;
   readonly reason: string;
   /** The start of the current health state, in Unix milliseconds on the queried server's clock. */

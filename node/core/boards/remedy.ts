@@ -9,7 +9,7 @@ export interface Step {
   readonly command?: string;
 }
 
-/** A remedy in JSON. `steps` is absent if it has no command, or comes from 0.6.0 or earlier. */
+/** A remedy in JSON. `steps` is absent if it has no command. */
 export interface RenderedRemedy {
   readonly remedy: string;
   readonly steps?: readonly Step[];

@@ -1,6 +1,6 @@
 /**
  * What a server reports about its process and load, for the web UI. It travels with the board
- * reports as an optional field, which older versions skip. No server logic depends on it.
+ * reports. No server logic depends on it.
  */
 import { BRIDGE_STATES, type BridgeReport, parseRetained } from '../bridge-report.ts';
 

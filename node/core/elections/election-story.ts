@@ -14,8 +14,7 @@ const CAPTION =
 
 const GAP_TEXTS: Readonly<Record<string, (names: string) => string>> = {
   noResponse: (names) => `The part of ${names} is missing: no response.`,
-  unsupported: (names) =>
-    `The part of ${names} is missing: ZooKeeper, and Picket before 0.7.0, keep no record.`,
+  unsupported: (names) => `The part of ${names} is missing: ZooKeeper keeps no record.`,
   none: (names) =>
     `No record shows that ${names} voted. A server keeps only its last ${ELECTIONS_MAX} ` +
     'elections, and forgets them when it stops.',

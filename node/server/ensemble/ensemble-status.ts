@@ -1,13 +1,10 @@
 /**
  * Assembles the status of all boards from one server's view. Servers that are missing from that
- * view are queried directly: ZooKeeper servers, older Picket versions, and all servers while there
- * is no leader.
+ * view are queried directly: ZooKeeper servers, and all servers while there is no leader.
  */
 
 import { formatHostPort } from '../../client/session/connect-string.ts';
 import type { Endpoint } from '../../client/session/transport.ts';
-import { CONFIG_DEFAULT } from '../../common/config/default-config.ts';
-import type { Site } from '../../common/config/remedies.ts';
 import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
 import { NO_VOTE_RISK } from '../../core/boards/failover-risks.ts';
@@ -127,7 +124,7 @@ export function assess(first: BrdsResponse, others: Responses, nowMs: number): A
   const responders = first.boards.flatMap(({ sid, host }) =>
     viewsOf([all.get(sid)]).map((view) => ({ sid, host, view })),
   );
-  const known = { own: first, site: first.site ?? guessSite(first), nowMs };
+  const known = { own: first, site: first.site, nowMs };
   const outsiders = findOutsiders(first, responders, known.site);
   // What an outsider says about its leader, voters and health does not apply to this ensemble.
   const members = [...all].filter(([sid]) => !outsiders.some((it) => it.sid === sid));
@@ -207,14 +204,6 @@ function assembleStatus(
   };
 }
 
-/** For servers up to 0.5.0. Automatic voters are the mark of `picket init`, if not a sure one. */
-function guessSite({ settings = {} }: BrdsResponse): Site {
-  return {
-    file: CONFIG_DEFAULT,
-    installation: Number(settings['picket.voters']) ? 'init' : 'manual',
-  };
-}
-
 function viewsOf(responses: Iterable<StatusResponse | undefined>): BrdsResponse[] {
   return [...responses].flatMap((it) => (it?.kind === 'boards' ? it.boards : []));
 }
@@ -248,9 +237,8 @@ function findForeignServers(
 
 /** A server's own report of its voter list overrides the queried server's view of it. */
 function mergeVoters(queried: VotersView, views: readonly BrdsResponse[]): VotersView {
-  if (queried.own === '') return queried;
   const lists = new Map(queried.others.map(({ sid, voters }) => [sid, voters]));
-  for (const { askedSid, voters } of views) if (voters.own !== '') lists.set(askedSid, voters.own);
+  for (const { askedSid, voters } of views) lists.set(askedSid, voters.own);
   const others = [...lists].filter(([, list]) => list !== queried.own).sort(([a], [b]) => a - b);
   return { ...queried, others: others.map(([sid, voters]) => ({ sid, voters })) };
 }
@@ -309,7 +297,7 @@ function buildBoardStatus(board: BoardView, view: BrdsResponse, responses: Respo
   return { ...reported, role: error.isUnfinished ? null : 'offline', lookupProblem: error.message };
 }
 
-/** The leader, if it sends no board reports: ZooKeeper or Picket 0.1.0. */
+/** The leader, if it sends no board reports, like ZooKeeper. */
 function silentLeaderOf({ boards, leaderSid }: BrdsResponse): BoardView | undefined {
   return boards.find(({ sid, health }) => sid === leaderSid && health === null);
 }
@@ -333,10 +321,7 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
   return { ...status, rejoinsInMs };
 }
 
-/**
- * Failures tolerated, for leaders that do not report it (ZooKeeper, older Picket). Null for a
- * hierarchical quorum.
- */
+/** Failures tolerated under a ZooKeeper leader, which reports none. Null with groups. */
 function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;

@@ -15,8 +15,9 @@ import { isStandalone, serversOf, versionOf } from './reported-members.ts';
 /** The part of a server's response that its files can stand in for. */
 export type Profile = Pick<
   BrdsResponse,
-  'askedSid' | 'ensembleId' | 'settings' | 'fingerprints' | 'reconfigured' | 'splitBrain'
->;
+  'askedSid' | 'ensembleId' | 'settings' | 'reconfigured' | 'splitBrain'
+> &
+  Partial<Pick<BrdsResponse, 'fingerprints'>>;
 
 /** What has responded at the address of member `sid`. */
 interface Responder {
@@ -48,7 +49,7 @@ export function findOutsiders(
       it.sid === own.askedSid || isServing ? undefined : classify(it.view, own, hasLeader);
     if (kind === undefined) return [];
     // The steps to rejoin depend on the ensemble's installation, not on the outsider's.
-    const its = { installation: site.installation, file: (it.view.site ?? site).file };
+    const its = { installation: site.installation, file: it.view.site.file };
     return { ...it, kind, ...explain(it, kind, its, hasLeader) };
   });
 }
@@ -67,14 +68,14 @@ function classify(
   own: Profile,
   hasLeader: boolean,
 ): Outsider['kind'] | undefined {
-  if (other.journal?.isOldCopy) return 'stoppedOldCopy';
+  if (other.journal.isOldCopy) return 'stoppedOldCopy';
   if (own.splitBrain) return undefined;
   if (isStandalone(other)) return 'otherEnsemble';
   if (!own.ensembleId || !other.ensembleId) return undefined;
-  const self = serversOf(own.settings ?? {}).find(({ sid }) => sid === own.askedSid);
+  const self = serversOf(own.settings).find(({ sid }) => sid === own.askedSid);
   // Only reconfiguration makes all servers spell an address alike.
   const isListed =
-    self && other.reconfigurable && other.settings
+    self && other.reconfigurable
       ? serversOf(other.settings).some(
           ({ host, electionPort }) => host === self.host && electionPort === self.electionPort,
         )
@@ -93,7 +94,7 @@ function explain(
   hasLeader: boolean,
 ): Advice {
   const board = `server ${sid} (${host})`;
-  const steps = rejoinRemedy(site, true, view.site?.installation);
+  const steps = rejoinRemedy(site, true, view.site.installation);
   const there = `${hasLeader ? 'on' : 'restore the quorum first. Then, on'} that board,`;
   if (kind === 'stoppedOldCopy') {
     // The steps depend on its zoo.cfg, so that server knows them best.

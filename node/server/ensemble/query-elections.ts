@@ -3,7 +3,8 @@
 import { sendFourLetterWord } from '../../client/session/four-letter-word.ts';
 import type { Endpoint } from '../../client/session/transport.ts';
 import type { ElectionSource } from '../../core/elections/election-story.ts';
-import { decodeHistory, HISTORY_BYTES_MAX } from '../admin/events/event-format.ts';
+import { decodeElections } from '../admin/events/election-format.ts';
+import { HISTORY_BYTES_MAX } from '../admin/events/event-format.ts';
 
 const TIMEOUT_MS = 1500;
 
@@ -19,8 +20,8 @@ export async function queryElections(
     isConnected = true;
   };
   const response = await sendFourLetterWord('hist', { ...request, onConnect });
-  const history = decodeHistory(Buffer.from(response, 'latin1').toString('utf8'));
-  if (history.sid === sid) return history.elections ?? 'unsupported';
+  const records = decodeElections(sid, Buffer.from(response, 'latin1').toString('utf8'));
+  if (records !== null) return records;
   if (response !== '' || !isConnected) return 'noResponse';
   // ZooKeeper closes the connection after a word that it does not know, but so does a crash.
   const srvr = await sendFourLetterWord('srvr', request);

@@ -9,11 +9,11 @@ import { findLookupError } from '../../common/names/resolver.ts';
 import { replaceControlCharacters } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import type { BrdsResponse } from '../admin/words/boards.ts';
-import { decodeBoards } from './boards-response.ts';
+import { decodeBoards } from '../admin/words/boards-response.ts';
 
 export type StatusResponse =
   | { readonly kind: 'boards'; readonly boards: BrdsResponse }
-  /** ZooKeeper and older Picket versions do not support `brds`. */
+  /** ZooKeeper has no `brds`. Nor can the response of an unsupported Picket version be read. */
   | { readonly kind: 'srvr'; readonly lines: readonly string[] }
   | NoResponse;
 
@@ -56,7 +56,7 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
   const boards = decodeBoards(await query('brds'));
   if (boards !== null) return { kind: 'boards', boards };
   if (tlsProblem !== undefined) return { kind: 'noResponse', tlsProblem };
-  // Skip `srvr`: a server that has just started could answer it and be mistaken for an older one.
+  // Skip `srvr`: a server that has just started could answer it and be mistaken for ZooKeeper.
   if (isRefused) return { kind: 'noResponse' };
   const lines = (await query('srvr')).trimEnd().split('\n').map(replaceControlCharacters);
   const response = { kind: 'srvr', lines } as const;
@@ -69,7 +69,7 @@ export function srvrOf(response: StatusResponse | undefined): SrvrResponse {
   return parseSrvr(response?.kind === 'srvr' ? response.lines.join('\n') : '');
 }
 
-/** Such as `Picket 0.3.0`; undefined if the server did not name its version. */
+/** Such as `Picket 1.2.3`; undefined if the server did not name its version. */
 export function softwareOf(response: StatusResponse | undefined): string | undefined {
   const software =
     response?.kind === 'boards'

@@ -13,7 +13,7 @@ export function versionOf({ reconfigured }: Pick<BrdsResponse, 'reconfigured'>):
   return Number.parseInt(reconfigured?.version ?? '0', 16);
 }
 
-export function serversOf(settings: NonNullable<BrdsResponse['settings']>): ServerSpec[] {
+export function serversOf(settings: BrdsResponse['settings']): ServerSpec[] {
   return Object.entries(settings).flatMap(([key, line]) => {
     const [, sid] = /^server\.(\d+)$/.exec(key) ?? [];
     const parsed = sid === undefined ? '' : parseServerLine(Number(sid), line);
@@ -48,7 +48,6 @@ export function endpointOf(
   return { ...server, ...clientAddressOf(member, server.port, isRemote ?? seemsRemote) };
 }
 
-/** False if the server does not report its settings. */
 export function isStandalone(view: BrdsResponse | undefined): boolean {
-  return view?.settings !== undefined && serversOf(view.settings).length === 0;
+  return view !== undefined && serversOf(view.settings).length === 0;
 }

@@ -1,7 +1,7 @@
 /**
  * Decides whether a board is safe to take down, for both `picket spare` and `picket power`.
- * Normally the leader supplies the answer. If the leader runs ZooKeeper or an earlier Picket, each
- * server is queried individually, and unreachable servers do not count toward the quorum.
+ * Normally the leader supplies the answer. If the leader runs ZooKeeper, each server is queried
+ * individually, and unreachable servers do not count toward the quorum.
  */
 
 import type { Endpoint } from '../../client/session/transport.ts';
@@ -30,7 +30,7 @@ export type SpareOutcome =
   | { readonly kind: 'answered'; readonly answer: SpareAnswer; readonly status: EnsembleStatus }
   /** `problem` is a user-facing sentence without a final period. */
   | { readonly kind: 'noSuchBoard'; readonly problem: string; readonly hasLeader: boolean }
-  /** A server responded, but reports only on itself: ZooKeeper or an earlier Picket. */
+  /** A server responded, but reports only on itself, like ZooKeeper. */
   | { readonly kind: 'unsupported' }
   | NoResponse;
 

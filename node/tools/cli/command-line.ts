@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import process from 'node:process';
 import { Argument, Command, Option } from 'commander';
-import { OFF_MS_MAX, OFF_MS_MIN } from '../../../firmware-host/host/power/protocol.ts';
+import { OFF_MS_MAX, OFF_MS_MIN } from '../../../firmware-host/host/power/off-times.ts';
 import { CONFIG_DEFAULT } from '../../common/config/default-config.ts';
 import { DEFAULT_BASE } from '../../common/config/keys/mqtt-base.ts';
 import { suggestSpelling } from '../../common/config/spelling.ts';

@@ -173,8 +173,15 @@ export const LEADER: ServerView = {
     hasGroups: false,
     hasVote: true,
     domains: { lethal: [], shared: [] },
-    voters: { own: '', others: [], remembered: [] },
+    voters: { own: '1:2:3', others: [], remembered: ['1:2:3'] },
+    site: { file: '/etc/picket/zoo.cfg', installation: 'manual' },
+    tree: { bytes: 1000, bytesMax: 2 ** 26, copyBytesMax: 2 ** 26 },
+    journal: { epoch: 1, zxid: 2 ** 32, isDiverged: false },
+    data: { state: 'intact', reason: '', repairs: 0, scrubs: 0 },
   },
+  sharedSettings: { 'server.1': '127.0.0.1:2888:3888' },
+  fingerprints: {},
+  lines: {},
 };
 
 export const FOLLOWER: ServerView = {

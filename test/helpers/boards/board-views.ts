@@ -3,7 +3,11 @@
 import { systemClock } from '../../../node/common/system/system-clock.ts';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
 import type { ServerView } from '../../../node/server/admin/view/view-types.ts';
-import type { BoardsView } from '../../../node/server/admin/words/boards.ts';
+import {
+  type BoardsView,
+  type BrdsResponse,
+  brdsResponse,
+} from '../../../node/server/admin/words/boards.ts';
 import {
   fourLetterWhitelist,
   runFourLetterWord,
@@ -48,17 +52,12 @@ export function ensemble(overrides: Partial<EnsembleView> = {}): EnsembleView {
 }
 
 export function boardsView(view: EnsembleView, overrides: Partial<BoardsView> = {}): BoardsView {
-  const domains = { lethal: [], shared: [] };
-  const voters = { own: '1:2:3', others: [], remembered: ['1:2:3'] };
-  return {
-    ...view,
-    timeMs: 1_000_000_000,
-    hasGroups: false,
-    hasVote: true,
-    domains,
-    voters,
-    ...overrides,
-  };
+  return { ...FOLLOWER.boards, ...view, timeMs: 1_000_000_000, ...overrides };
+}
+
+/** A whole response to `brds`. */
+export function brds(view: EnsembleView, overrides: Partial<BrdsResponse> = {}): BrdsResponse {
+  return { ...brdsResponse({ ...FOLLOWER, boards: boardsView(view) }), ...overrides };
 }
 
 /** A loopback client port that only answers four-letter words. */

@@ -81,8 +81,9 @@ export class LocalServer {
       },
     });
     const { runtime } = this;
+    const context = { version: '0', startedAtMs: 0, flash, fingerprints: {}, lines: {} };
     const server = {
-      view: () => createServerView(runtime, { version: '0', startedAtMs: 0, flash }),
+      view: () => createServerView(runtime, context),
       control: new PeerControl(runtime),
       whitelist: fourLetterWhitelist(['*']),
     };

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { OFF_MS_MAX } from '../../../firmware-host/host/power/protocol.ts';
+import { OFF_MS_MAX } from '../../../firmware-host/host/power/off-times.ts';
 import { encodeFrame } from '../../../firmware-host/serial/frames.ts';
 import { encodeItems } from '../../../firmware-host/serial/messages.ts';
 import {

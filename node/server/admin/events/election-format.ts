@@ -1,65 +1,56 @@
 /** Decodes the election records in the response to `hist`, which is untrusted. */
 
-import { fieldsOf, integerOf, isInteger, itemsOf, textOf } from '../../../common/formats/json.ts';
+import * as v from 'valibot';
+import { tryParseJson } from '../../../common/formats/json.ts';
+import {
+  decode,
+  FLAG,
+  integer,
+  list,
+  object,
+  orNull,
+  text,
+} from '../../../common/formats/schema.ts';
 import {
   ELECTIONS_MAX,
   type ElectionRecord,
   OUTCOMES,
-  type RecordedVote,
   SYNC_MODES,
   VOTES_MAX,
 } from '../../../core/elections/election-record.ts';
-import type { Vote } from '../../../core/zab/election/vote.ts';
+import { TEXT_CHARS_MAX } from './event-format.ts';
 
-export const TEXT_CHARS_MAX = 300;
 const SIDS_MAX = 255;
 
-/** Skips the records that this version cannot read. */
-export function decodeElections(sid: number, value: unknown): ElectionRecord[] {
-  return itemsOf(value, ELECTIONS_MAX).flatMap((item) => {
-    const { leader, epoch, votingMs, syncMs, outcome: outcomeName, ...rest } = fieldsOf(item);
-    const { voters, cause, formerLeader, retries, retryCause, own, declineReason } = rest;
-    const { votes, omittedVotes, supporters, catchUp, detectionMs } = rest;
-    const { mode: modeName, txns } = fieldsOf(catchUp);
-    const outcome = OUTCOMES.find((it) => it === outcomeName);
-    const mode = SYNC_MODES.find((it) => it === modeName);
-    if (outcome === undefined || !isInteger(leader) || !isInteger(epoch)) return [];
-    if (!isInteger(votingMs) || !isInteger(syncMs)) return [];
-    return {
-      sid,
-      voters: decodeSids(voters),
-      leader,
-      epoch,
-      outcome,
-      cause: textOf(cause, TEXT_CHARS_MAX),
-      formerLeader: integerOf(formerLeader),
-      retries: integerOf(retries) ?? 0,
-      retryCause: textOf(retryCause, TEXT_CHARS_MAX),
-      own: decodeVote(own),
-      declineReason: textOf(declineReason, TEXT_CHARS_MAX),
-      votes: itemsOf(votes, VOTES_MAX).flatMap(decodeRecordedVote),
-      omittedVotes: integerOf(omittedVotes) ?? 0,
-      supporters: decodeSids(supporters),
-      catchUp: mode !== undefined && isInteger(txns) ? { mode, txns } : null,
-      detectionMs: integerOf(detectionMs),
-      votingMs,
-      syncMs,
-    };
-  });
-}
+const INTEGER = integer();
+const COUNT = v.fallback(INTEGER, 0);
+const TEXT = text(TEXT_CHARS_MAX);
+const SIDS = list(INTEGER, SIDS_MAX);
+const VOTE = orNull(object({ leader: INTEGER, zxid: INTEGER, peerEpoch: INTEGER }));
+const RECORD = object({
+  voters: SIDS,
+  leader: INTEGER,
+  epoch: INTEGER,
+  outcome: v.picklist(OUTCOMES),
+  cause: TEXT,
+  formerLeader: orNull(INTEGER),
+  retries: COUNT,
+  retryCause: TEXT,
+  own: VOTE,
+  declineReason: TEXT,
+  votes: list(object({ from: INTEGER, round: INTEGER, vote: VOTE, isLate: FLAG }), VOTES_MAX),
+  omittedVotes: COUNT,
+  supporters: SIDS,
+  catchUp: orNull(object({ mode: v.picklist(SYNC_MODES), txns: INTEGER })),
+  detectionMs: orNull(INTEGER),
+  votingMs: INTEGER,
+  syncMs: INTEGER,
+});
+const HEADER = object({ sid: INTEGER, elections: list(RECORD, ELECTIONS_MAX) });
 
-function decodeRecordedVote(value: unknown): RecordedVote[] {
-  const { from, round, vote, isLate } = fieldsOf(value);
-  if (!isInteger(from) || !isInteger(round)) return [];
-  return [{ from, round, vote: decodeVote(vote), isLate: isLate === true }];
-}
-
-function decodeVote(value: unknown): Vote | null {
-  const { leader, zxid, peerEpoch } = fieldsOf(value);
-  const isValid = isInteger(leader) && isInteger(zxid) && isInteger(peerEpoch);
-  return isValid ? { leader, zxid, peerEpoch } : null;
-}
-
-function decodeSids(value: unknown): number[] {
-  return itemsOf(value, SIDS_MAX).filter((it) => isInteger(it));
+/** Null unless server `sid` sent the response. Skips the records that this version cannot read. */
+export function decodeElections(sid: number, response: string): ElectionRecord[] | null {
+  const [line = ''] = response.split('\n', 1);
+  const header = decode(HEADER, tryParseJson(line));
+  return header?.sid === sid ? header.elections.map((it) => ({ sid, ...it })) : null;
 }

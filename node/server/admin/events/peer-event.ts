@@ -33,7 +33,7 @@ export interface PeerEvent {
   readonly sid?: number;
   /** For a stop that was inferred at the next start: it happened between this time and `timeMs`. */
   readonly afterMs?: number;
-  /** For `elected`, since 0.7.0. */
+  /** For `elected`. */
   readonly epoch?: number;
   /** For `elected`: this server joined a leader that had been elected earlier. */
   readonly hasJoined?: true;

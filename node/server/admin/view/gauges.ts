@@ -57,11 +57,9 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   const expiresAtMs = own?.certificates?.[0]?.expiresAtMs;
   if (expiresAtMs !== undefined) yield ['certificate_expiry_timestamp_seconds', expiresAtMs / 1000];
   if (view.heartbeat !== undefined) yield ['heartbeat_timeout_ms', view.heartbeat.timeoutMs];
-  if (view.data !== undefined) {
-    yield ['data_damaged', view.data.state === 'intact' ? 0 : 1];
-    yield ['data_repairs', view.data.repairs];
-    yield ['data_scrubs', view.data.scrubs];
-  }
+  yield ['data_damaged', view.data.state === 'intact' ? 0 : 1];
+  yield ['data_repairs', view.data.repairs];
+  yield ['data_scrubs', view.data.scrubs];
   if (view.leaderSid !== view.askedSid || view.mayFail === null) return;
   if (view.automaticVoters) yield ['standbys', view.automaticVoters.standbys.length];
   yield ['boards_that_may_fail', view.mayFail];

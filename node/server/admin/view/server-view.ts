@@ -53,8 +53,8 @@ export interface ViewContext {
   readonly flash: FlashMonitor;
   readonly bridge?: { report(): BridgeReport } | null;
   readonly origin?: (RecoveryOrigin & { readonly id: string }) | null;
-  readonly fingerprints?: SharedSettings;
-  readonly lines?: SharedSettings;
+  readonly fingerprints: SharedSettings;
+  readonly lines: SharedSettings;
   readonly lastBackup?: Readonly<Record<'seconds' | 'externalSeconds', number | undefined>>;
 }
 

@@ -166,7 +166,7 @@ export interface MemoryUsageView {
 }
 
 export interface ServerView {
-  /** `3.9.5-picket-0.1.0, built on …`: tools parse the prefix as a ZooKeeper version. */
+  /** `3.9.5-picket-X.Y.Z, built on …`: tools parse the prefix as a ZooKeeper version. */
   readonly version: string;
   /** True if serving clients, even read-only. Otherwise most four-letter words return an error. */
   readonly isServing: boolean;
@@ -221,9 +221,9 @@ export interface ServerView {
   readonly lastExternalBackupSeconds?: number | undefined;
   /** This server's view of all boards in the ensemble. */
   readonly boards: BoardsView;
-  readonly sharedSettings?: SharedSettings;
-  readonly fingerprints?: SharedSettings | undefined;
-  readonly lines?: SharedSettings | undefined;
+  readonly sharedSettings: SharedSettings;
+  readonly fingerprints: SharedSettings;
+  readonly lines: SharedSettings;
 }
 
 export interface ServerControl {

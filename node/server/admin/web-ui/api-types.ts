@@ -23,7 +23,7 @@ export interface CurrentUser {
 export interface Board extends BoardView {
   /** The declared failure domains by kind, such as `rack`. */
   readonly domains: Readonly<Record<string, string>>;
-  /** Null if the server is offline, or if it or the leader is too old to report them. */
+  /** Null if the server is offline, or if it or the leader runs ZooKeeper. */
   readonly stats: ServerStats | null;
 }
 

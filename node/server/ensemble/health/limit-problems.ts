@@ -28,7 +28,7 @@ function* sequenceProblems({ views }: Reports): Findings {
 }
 
 function* epochProblems({ views }: Reports): Findings {
-  const epoch = Math.max(0, ...views.map(({ journal }) => journal?.epoch ?? 0));
+  const epoch = Math.max(0, ...views.map(({ journal }) => journal.epoch));
   const left = EPOCH_MAX - epoch;
   if (left >= WARNING_EPOCHS_LEFT) return;
   const text =

@@ -125,7 +125,7 @@ function* voterProblems({ views, leaderSid, site }: Reports): Findings {
   const lists = new Map<number, VoterList>();
   for (const { askedSid, voters, reconfigured, leaderSid: itsLeader } of views) {
     for (const it of voters.others) if (!lists.has(it.sid)) lists.set(it.sid, it.voters);
-    if (voters.own !== '') lists.set(askedSid, voters.own);
+    lists.set(askedSid, voters.own);
     if (reconfigured?.isMember === false) {
       const text = `server ${askedSid} is not a member, and has no vote`;
       const remedy =
@@ -183,7 +183,7 @@ function* servingProblems(reports: Reports): Findings {
     if (waitsFor === undefined || boards.some((it) => it.sid === sid && it.catchUp)) continue;
     // The finding about its board names the fault.
     const isHalted = boards.some((it) => it.sid === sid && it.role === 'waiting');
-    if ((isMisled || isHalted) && obstacle === undefined && data?.state !== 'waiting') continue;
+    if ((isMisled || isHalted) && obstacle === undefined && data.state !== 'waiting') continue;
     const text = `server ${sid} is not serving: ${obstacle?.reason ?? waitsFor}`;
     const remedy = obstacle
       ? Remedy.from(obstacle).on(sid)

@@ -1,6 +1,5 @@
 /** The problems that one server can find without asking another. */
 
-import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { formatBytes } from '../../../common/signals/flash-wear.ts';
 import { formatAge } from '../../../core/boards/board-format.ts';
@@ -41,7 +40,7 @@ export function findOwnProblems(own: BrdsResponse, facts: OwnFacts): Finding[] {
   const missing = sid === leaderSid ? own.boards.filter(({ role }) => role === 'offline') : [];
   const reported = findProblems({
     own,
-    site: own.site ?? { file: CONFIG_DEFAULT, installation: 'manual' },
+    site: own.site,
     views: [own],
     boards: [...own.boards.filter((it) => it.sid === sid), ...missing],
     missingSids: missing.map((it) => it.sid),

@@ -10,7 +10,7 @@ import type { Outsider, Profile } from '../outsiders.ts';
 export interface Reports {
   /** The queried server, or the local one. A stopped one is described by its files. */
   readonly own: Profile | undefined;
-  /** Its board, which also stands for those that do not report theirs. */
+  /** Its board, which also stands for servers that have not responded to `brds`. */
   readonly site: Site;
   /** The responses to `brds`, without those of outsiders. */
   readonly views: readonly BrdsResponse[];
@@ -20,7 +20,7 @@ export interface Reports {
   readonly missingSids: readonly number[];
   readonly outsiders: readonly Outsider[];
   readonly bridges: readonly BridgeStatus[];
-  /** Such as `Picket 0.3.0`. */
+  /** Such as `Picket 1.2.3`. */
   readonly software: Values;
   readonly leaderSid: number | null;
   readonly nowMs: number;

@@ -41,7 +41,7 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
     yield finding('warning', 'not-serving', `server ${sid} is catching up: ${catchUp}`, remedy);
   }
   // A server that waits for a repair reports a more precise reason for not serving.
-  if (dataProblem && view?.data?.state !== 'waiting')
+  if (dataProblem && view?.data.state !== 'waiting')
     yield finding('error', 'data', `server ${sid}: ${dataProblem}`, damageRemedy());
   if (onRestart)
     yield finding('warning', 'data', formatRestartRisk(sid, onRestart), damageRemedy());
@@ -87,7 +87,7 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
 function* treeProblems(reports: Reports): Findings {
   const { views, own, leaderSid } = reports;
   const trees = views
-    .flatMap(({ askedSid: sid, tree }) => (tree ? { sid, ...tree } : []))
+    .map(({ askedSid: sid, tree }) => ({ sid, ...tree }))
     .filter(({ bytes, bytesMax }) => bytes >= TREE_WARNING_SHARE * bytesMax)
     .sort((a, b) => a.bytesMax - b.bytesMax || a.sid - b.sid);
   const [fullest] = trees;
@@ -110,7 +110,7 @@ function* treeProblems(reports: Reports): Findings {
 /** A board that cannot hold two trees is killed for lack of memory whenever it needs a copy. */
 function treeRemedy({ views, boards, site }: Reports, bytes: number): string | Remedy {
   const limits = boards.map(({ sid }) => {
-    return { sid, max: views.find((it) => it.askedSid === sid)?.tree?.copyBytesMax ?? 0 };
+    return { sid, max: views.find((it) => it.askedSid === sid)?.tree.copyBytesMax ?? 0 };
   });
   const [{ sid, max } = { sid: 0, max: 0 }] = limits.sort((a, b) => a.max - b.max);
   if (max === 0) return `delete znodes. It is unknown whether server ${sid} has memory for more`;

@@ -36,7 +36,7 @@ const SUBJECTS: ReadonlyMap<string, string> = new Map([
 
 export function* settingProblems(reports: Reports): Findings {
   yield* valueProblems(reports);
-  for (const check of [fingerprintProblems, stageProblems, linkProblems, unreportedSettings])
+  for (const check of [fingerprintProblems, stageProblems, linkProblems])
     yield* Array.from(check(reports), asPrivate);
   const { software, site } = reports;
   if (!differs(software)) return;
@@ -49,9 +49,9 @@ function* valueProblems(reports: Reports): Findings {
   const keys = [...collect(reports, (it) => it.settings).values()].flatMap(Object.keys);
   for (const key of new Set(keys)) {
     if (key.startsWith('server.') || key === 'picket.cluster.tls') continue;
-    // An older server reports fewer settings, but all groups and weights.
+    // A setting may be unknown to a server's version, but an absent group or weight is not set.
     const absent = hasTrait(key, 'member') ? NOT_SET : undefined;
-    const values = collect(reports, ({ settings }) => settings && (settings[key] ?? absent));
+    const values = collect(reports, ({ settings }) => settings[key] ?? absent);
     if (!differs(values)) continue;
     const subject = SUBJECTS.get(key) ?? key;
     const text = `the servers' zoo.cfg files differ: ${subject} is ${describe(values)}`;
@@ -85,7 +85,7 @@ function sameValueRemedy(key: string, values: Values, reports: Reports): Remedy 
   if (key === SCHEMES_KEY && groups.has('sasl') && open[0] !== undefined) {
     const where = `on ${formatServers(open)}`;
     // With the keys that the others use, so that the files agree too.
-    const settings = reports.views.some((it) => it.lines?.[SCHEMES_KEY])
+    const settings = reports.views.some((it) => it.lines[SCHEMES_KEY])
       ? `enforce.auth.enabled=true ${SCHEMES_KEY}=sasl`
       : 'sessionRequireClientSASLAuth=true';
     return settingRemedy(siteOf(reports, open[0]), settings, where);
@@ -99,7 +99,7 @@ function* fingerprintProblems(reports: Reports): Findings {
   // Fingerprints are comparable only under one cluster key, which servers verify with their leader.
   const sharesKey = views.every((it) => it.leaderSid !== null && it.otherKeySids === undefined);
   const skipped: string[] = [];
-  for (const key of new Set(views.flatMap((it) => Object.keys(it.fingerprints ?? {})))) {
+  for (const key of new Set(views.flatMap((it) => Object.keys(it.fingerprints)))) {
     const values = collect(reports, (it) => it.fingerprints?.[key]);
     const variants = groupByValue(values).flatMap(([value]) => (value === NOT_SET ? [] : value));
     const hasVariants = sharesKey && !variants.includes(SET) && variants.length > 1;
@@ -121,14 +121,14 @@ function* fingerprintProblems(reports: Reports): Findings {
 }
 
 function* stageProblems(reports: Reports): Findings {
-  const stages = collect(reports, (it) => it.settings?.['picket.cluster.tls']);
+  const stages = collect(reports, (it) => it.settings['picket.cluster.tls']);
   for (const { sid, clusterTls } of reports.boards)
     if (clusterTls !== undefined && !stages.has(sid)) stages.set(sid, clusterTls);
   let notes = '';
   for (const [sid, software] of reports.software) {
-    if (stages.has(sid) || !/^(Apache |Picket 0\.[12]\.)/.test(software)) continue;
+    if (stages.has(sid) || !software.startsWith('Apache ')) continue;
     stages.set(sid, 'off');
-    notes += `; server ${sid} runs ${software}, a version without this key`;
+    notes += `; server ${sid} runs ${software}, which lacks this key`;
   }
   if (!differs(stages)) return;
   const order: readonly string[] = CLUSTER_TLS_STAGES;
@@ -165,16 +165,6 @@ function* linkProblems({ views, site }: Reports): Findings {
     );
     yield finding('error', 'key-differs', text, remedy);
   }
-}
-
-function* unreportedSettings({ views, boards }: Reports): Findings {
-  const sids = views.flatMap(({ askedSid, settings = {} }) =>
-    'skipACL' in settings ? [] : askedSid,
-  );
-  if (sids.length === 0 || boards.length < 2) return;
-  const subject = `the access settings and logins of ${formatServers(sids.sort((a, b) => a - b))}`;
-  const text = `${subject} were not compared, because Picket 0.3.0 and earlier do not report them`;
-  yield finding('note', 'not-examined', text, 'compare the zoo.cfg files, or finish the upgrade');
 }
 
 function asPrivate(it: Finding): Finding {

@@ -1,11 +1,10 @@
 /** Finds secrets that were replaced while the ensemble still uses the old ones. */
 import { createHash } from 'node:crypto';
 import { readClusterKey } from '../../../common/config/cluster-key.ts';
-import { NOT_SET, SET } from '../../../common/config/config-text.ts';
+import { SET } from '../../../common/config/config-text.ts';
 import { linePrints } from '../../../common/config/line-prints.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
-import { privateSettings } from '../../../common/config/private-settings.ts';
 import {
   CLUSTER_KEY,
   MQTT_LOGIN,
@@ -27,12 +26,11 @@ export async function checkRunningKey({ config, settings }: ConfigReadResult): P
   // A server that disagrees with the others may just have been given the right key.
   if (view === undefined || view.leaderSid === null || view.boards.length < 2) return;
   if (view.otherKeySids?.includes(view.leaderSid) || !isKeyReplaced(config, view)) return;
-  const subject = view.lines === undefined ? `, or ${SUPER_DIGEST} has changed` : '';
   const isFatal = config.clusterTls === 'prefer' || config.clusterTls === 'require';
   const effect = isFatal ? 'it could not rejoin' : 'the others would ignore its dying gasps';
   settings.warn(
     CLUSTER_KEY.key,
-    `${config.clusterKeyFile} is not the key that the running server uses${subject}. After a ` +
+    `${config.clusterKeyFile} is not the key that the running server uses. After a ` +
       `restart, ${effect}; copy the file back from another board: ` +
       `see ${helpCommand('operate/security#cluster-key')}`,
     isFatal ? { code: 'key-changed' } : undefined,
@@ -55,17 +53,7 @@ export function checkSuperLogin({ config, settings }: ConfigReadResult): void {
   );
 }
 
-export function isKeyReplaced(
-  config: PeerConfig,
-  { lines, fingerprints }: Pick<BrdsResponse, 'lines' | 'fingerprints'>,
-): boolean {
-  const isKnown = (it: string | undefined): boolean => ![undefined, SET, NOT_SET].includes(it);
-  if (lines === undefined) {
-    // Version 0.4.0 reports no fingerprint of the key, but others that depend on it.
-    const written = attempt(() => privateSettings(config, readClusterKey(config))[SUPER_DIGEST]);
-    const running = fingerprints?.[SUPER_DIGEST];
-    return isKnown(written) && isKnown(running) && written !== running;
-  }
+export function isKeyReplaced(config: PeerConfig, { lines }: Pick<BrdsResponse, 'lines'>): boolean {
   const running = [lines[CLUSTER_KEY.key], lines[SECOND_CLUSTER_KEY.key]];
   const isReadable = attempt(() => readClusterKey(config)) !== undefined;
   if (!isReadable || running[0] === undefined || running.includes(SET)) return false;

@@ -42,9 +42,8 @@ export async function surveySettings(read: ConfigReadResult): Promise<RunningSer
     const view = views.get(sid);
     let obstacle = 'it does not respond';
     if (contact === undefined) obstacle = 'its address or client port is unknown';
-    else if (view?.lines !== undefined)
-      obstacle = 'that needs sudo, and the same random cluster key';
-    else if (hasResponded(contact)) obstacle = 'its version reports only some settings';
+    else if (view !== undefined) obstacle = 'that needs sudo, and the same random cluster key';
+    else if (hasResponded(contact)) obstacle = 'it does not report its settings';
     const keys = Object.keys(view?.lines ?? {});
     const pending = sid === config.sid ? findPendingChange(config, view) : undefined;
     return { sid, host, keys, obstacle, pending, compare: comparerOf(read.config, view) };

@@ -26,7 +26,7 @@ export async function serverLineFindings(reports: Reports, survey: Survey): Prom
   const { reconfigEnabled } = reports.own?.settings ?? {};
   if (reconfigEnabled === 'true' && differs(collect(reports, versionOf))) return [];
   const read = <T>(convert: (list: ServerSpec[]) => T): Map<number, T> =>
-    collect(reports, ({ settings }) => settings && convert(serversOf(settings)));
+    collect(reports, ({ settings }) => convert(serversOf(settings)));
   const lists = read((list) => list);
   const ids = read((list) => list.map(({ sid }) => sid).join(', ') || 'empty');
   const remedy = serverLinesRemedy(reports.site);

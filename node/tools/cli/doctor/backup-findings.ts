@@ -51,7 +51,7 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
   if (unit !== undefined && views.has(config.sid) && isOnlyCandidate)
     yield* timerFindings(config, timesBySid.size > 0);
   if (timesBySid.size === 0) return;
-  // Up to 0.4.0, servers do not report the place, and refuse their own disk by default.
+  // A stored record without a place is from a release that refused the board's own disk.
   const findLatest = (field: keyof BackupTimes) =>
     Array.from(timesBySid, ([sid, it]) => ({ sid, seconds: it[field] ?? it.seconds })).reduce(
       (a, b) => (b.seconds > a.seconds ? b : a),

@@ -20,10 +20,10 @@ export function* changeFindings({ config }: LocalServer, { own }: Survey): Findi
 
 export async function secretFindings({ config }: LocalServer, { own }: Survey): Promise<Finding[]> {
   const changed = (await queryChangedFiles(config.dataDir)) ?? [];
-  // The fingerprints of random keys also cover an older server, and a key in another file.
+  // The fingerprints of random keys also cover a key in another file.
   const written = linePrints(config);
   const hasOtherKey = ({ key }: typeof CLUSTER_KEY): boolean => {
-    const prints = [written[key] ?? SET, viewOf(own)?.lines?.[key] ?? SET];
+    const prints = [written[key] ?? SET, viewOf(own)?.lines[key] ?? SET];
     return !prints.includes(SET) && prints[0] !== prints[1];
   };
   const files = [

@@ -123,7 +123,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   const firewallRules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
   const { endpoint, extra, notes } = await findEndpoints(local, options);
   const wholeSurvey = await surveyEnsemble(local, endpoint, extra);
-  const { reports, survey } = await collectReports(local, wholeSurvey);
+  const { reports, survey } = collectReports(local, wholeSurvey);
   const { findings: addressFindings, unexplained } = await examineAddresses(local, survey);
   // A board that is cut off cannot tell who is missing, so it must not offer a recovery.
   const isCutOff = [...findings, ...addressFindings].some(

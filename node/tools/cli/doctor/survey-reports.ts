@@ -1,5 +1,4 @@
 /** Turns doctor's survey into the reports from which `findProblems` judges the ensemble. */
-import { sendFourLetterWord } from '../../../client/session/four-letter-word.ts';
 import { sharedSettings } from '../../../common/config/config-text.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { BROKER_CERTIFICATE_KEY } from '../../../core/certificate-expiry.ts';
@@ -18,17 +17,16 @@ import {
   boardOf,
   hasResponded,
   indexViews,
-  QUERY_TIMEOUT_MS,
   type Survey,
   viewOf,
 } from '../../management/members/survey.ts';
 import { packageVersion } from '../../management/package-files.ts';
 
 /** The returned survey lacks the outsiders, so that no check takes their word for a member's. */
-export async function collectReports(
+export function collectReports(
   local: LocalServer,
   whole: Survey,
-): Promise<{ reports: Reports; survey: Survey }> {
+): { reports: Reports; survey: Survey } {
   const { config, isRunning } = local;
   const own = ownProfile(local, whole);
   const responders = whole.members.flatMap(({ sid, host, contact }) => {
@@ -36,10 +34,8 @@ export async function collectReports(
     return view ? { sid, host, view } : [];
   });
   const outsiders = own ? findOutsiders(own, responders, config) : [];
-  const tree = isRunning ? await queryOlderTree(whole) : undefined;
   const views = [...whole.views.values()]
     .filter((view) => !outsiders.some((it) => it.view === view))
-    .map((view) => (tree && view === viewOf(whole.own) ? { ...view, tree } : view))
     .map((view) => withoutRefusalsBy(outsiders, view));
   const members = whole.members.filter(({ sid }) => !outsiders.some((it) => it.sid === sid));
   const survey = { ...whole, members, ...indexViews(views) };
@@ -86,12 +82,4 @@ function ownProfile({ config, sid }: LocalServer, { views }: Survey): Profile | 
     ...(ensembleId && { ensembleId }),
     ...(view ?? { reconfigured: { version, matchesFile: true, isMember: true } }),
   };
-}
-
-/** Up to 0.5.0, only `room` reports the tree's size. */
-async function queryOlderTree({ own }: Survey): Promise<Reports['views'][number]['tree']> {
-  if (own?.response.kind !== 'boards' || own.response.boards.tree) return undefined;
-  const text = await sendFourLetterWord('room', { ...own.endpoint, timeoutMs: QUERY_TIMEOUT_MS });
-  const match = /^tree_bytes\t(\d+)\ntree_bytes_max\t(\d+)$/m.exec(text);
-  return match ? { bytes: Number(match[1]), bytesMax: Number(match[2]) } : undefined;
 }

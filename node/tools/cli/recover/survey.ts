@@ -180,7 +180,7 @@ export async function queryServers(
     // If the server.N line has no client port, another server on the same host may respond.
     const isOtherServer = boards !== undefined && boards.askedSid !== sid;
     const hasLeader = !isOtherServer && mode !== undefined;
-    if (!isOtherServer && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
+    if (!isOtherServer && boards) survivors.push(toSurvivor(boards));
     else {
       const probe = ({ host, electionPort }: ServerSpec) =>
         probeNamedPort({ host, port: electionPort });
@@ -189,10 +189,7 @@ export async function queryServers(
         (line) =>
           !servers.some((it) => it.host === line.host && it.electionPort === line.electionPort),
       );
-      const ports =
-        (!isOtherServer && boards) || hasLeader
-          ? ['open']
-          : await Promise.all([server, ...unshared].map(probe));
+      const ports = hasLeader ? ['open'] : await Promise.all([server, ...unshared].map(probe));
       if (ports.includes('open')) opaque.push({ sid, hasLeader });
       else if (ports.includes('refused')) refusingSids.push(sid);
       else {
@@ -207,7 +204,7 @@ export async function queryServers(
     ...servers.map(query),
   ]);
   const outsiders = reports
-    .flatMap(({ boards }) => (boards?.journal ? toSurvivor(boards, boards.journal) : []))
+    .flatMap(({ boards }) => (boards ? toSurvivor(boards) : []))
     .filter(({ sid }) => !servers.some((it) => it.sid === sid));
   const bySid = (a: { sid: number }, b: { sid: number }): number => a.sid - b.sid;
   return {
@@ -219,10 +216,10 @@ export async function queryServers(
   };
 }
 
-function toSurvivor(response: BrdsResponse, journal: JournalView): Survivor {
+function toSurvivor(response: BrdsResponse): Survivor {
   const { askedSid, ensembleId = null, hasVote, leaderSid, voters, reconfigured } = response;
   return {
-    ...journal,
+    ...response.journal,
     sid: askedSid,
     ensembleId,
     hasVote,
@@ -230,6 +227,6 @@ function toSurvivor(response: BrdsResponse, journal: JournalView): Survivor {
     version: Number.parseInt(reconfigured?.version ?? '0', 16),
     lists: [voters.own, ...voters.remembered],
     recovery: response.recovery,
-    isDamaged: !hasVote && response.data !== undefined && response.data.state !== 'intact',
+    isDamaged: !hasVote && response.data.state !== 'intact',
   };
 }

@@ -1,6 +1,5 @@
 /** The inviter's checks of the ensemble and of a joining board, and the choice of its id. */
 
-import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { loadConfigFile, readConfigText } from '../../../common/config/load-config.ts';
 import { rejoinRemedy } from '../../../common/config/remedies.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
@@ -166,7 +165,7 @@ function refuseAsNewcomer({ membership }: Request, own: Membership, view: BrdsRe
   const { hasLeader } = membership;
   if (isOldCopy ? known.configVersion <= own.configVersion : isDeliberate(view, hasLeader)) return;
   const board = `server ${newcomer.sid} (${newcomer.host}) of the joining board's ensemble`;
-  const steps = rejoinRemedy(view.site ?? { file: CONFIG_DEFAULT, installation: 'init' }, true);
+  const steps = rejoinRemedy(view.site, true);
   const { reason, remedy } = explainNewcomer(board, isOldCopy, hasLeader, steps);
   throw new CommandError(`${reason}; ${remedy}`, ExitCode.conflict);
 }

@@ -5,14 +5,20 @@
  * member sends instead of a request, to keep a reflashed card from founding an ensemble.
  */
 
+import * as v from 'valibot';
+import { type JsonObject, textOf } from '../../../common/formats/json.ts';
 import {
-  fieldsOf,
-  integerOf,
-  isInteger,
-  itemsOf,
-  type JsonObject,
-  textOf,
-} from '../../../common/formats/json.ts';
+  decode,
+  FLAG,
+  integer,
+  list,
+  object,
+  optional,
+  orNull,
+  record,
+  type Schema,
+  text,
+} from '../../../common/formats/schema.ts';
 import { SID_MAX } from '../../../core/tree/sessions/session-id-generator.ts';
 import { parseConfiguration } from '../../../core/zab/membership/parse-membership.ts';
 import {
@@ -25,56 +31,69 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { packageVersion } from '../../management/package-files.ts';
 import type { SharedFiles } from './shared-files.ts';
 
-export interface JoinRequest {
-  readonly version: string;
-  /** The value of the joiner's `server.N` line. */
-  readonly line: string;
-  /** The IP addresses of the joiner's interfaces. */
-  readonly addresses: readonly string[];
-  readonly isReplacement: boolean;
-  /** The id that an earlier run has written for this address; null if there is none. */
-  readonly sid: number | null;
-  /** Whether the joiner has data, and so can use no other id. */
-  readonly hasData: boolean;
-  /** Null unless the joiner's data makes it a member of an ensemble with other servers. */
-  readonly membership: JoinerMembership | null;
-  /** The joiner's zoo.cfg, for the commands in a refusal. */
-  readonly file: string;
-}
-
-export interface JoinerMembership {
-  readonly sid: number;
-  readonly ensembleId: string;
-  /** As in /zookeeper/config. */
-  readonly members: string;
-  readonly hasLeader: boolean;
-}
-
-export interface Offer {
-  readonly sid: number;
-  readonly ensembleId: string;
-  /** As in /zookeeper/config. */
-  readonly members: string;
-  readonly onlineSids: readonly number[];
-  readonly settings: Readonly<Record<string, string>>;
-  /** The last known failure domains of this id, as in --domain; may be empty. */
-  readonly domain: string;
-  readonly clusterKey: string;
-  readonly superLogin: string;
-  readonly files: SharedFiles;
-}
-
-export interface Refusal {
-  readonly refusal: string;
-  readonly exitCode: number;
-}
-
-const TEXT_MAX = 1000;
 const ADDRESSES_MAX = 256;
+const TEXT = text(1000);
+const SID = integer(0, SID_MAX);
+
+const MEMBERSHIP = object({
+  sid: SID,
+  ensembleId: TEXT,
+  /** As in /zookeeper/config. */
+  members: v.string(),
+  hasLeader: FLAG,
+});
+
+const REQUEST = object({
+  version: v.string(),
+  /** The value of the joiner's `server.N` line. */
+  line: TEXT,
+  /** The IP addresses of the joiner's interfaces. */
+  addresses: list(TEXT, ADDRESSES_MAX),
+  isReplacement: FLAG,
+  /** The id that an earlier run has written for this address; null if there is none. */
+  sid: orNull(SID),
+  /** Whether the joiner has data, and so can use no other id. */
+  hasData: FLAG,
+  /** Null unless the joiner's data makes it a member of an ensemble with other servers. */
+  membership: orNull(MEMBERSHIP),
+  /** The joiner's zoo.cfg, for the commands in a refusal. */
+  file: TEXT,
+});
+
+const FILES: Schema<SharedFiles> = object({
+  // Not a `list`, which would silently drop an invalid user.
+  users: v.optional(v.array(v.tuple([v.string(), v.string()]))),
+  brokerPassword: optional(v.string()),
+  brokerCa: optional(v.string()),
+});
+
+const OFFER = object({
+  sid: SID,
+  ensembleId: TEXT,
+  /** As in /zookeeper/config. */
+  members: v.string(),
+  onlineSids: list(integer()),
+  settings: record(v.string(), v.string()),
+  /** The last known failure domains of this id, as in --domain; may be empty. */
+  domain: TEXT,
+  clusterKey: v.string(),
+  superLogin: v.string(),
+  files: FILES,
+});
+
+const REFUSAL = object({
+  refusal: v.pipe(v.unknown(), TEXT),
+  exitCode: v.fallback(integer(1, 255), ExitCode.rejected),
+});
+
+export type JoinRequest = v.InferOutput<typeof REQUEST>;
+export type JoinerMembership = v.InferOutput<typeof MEMBERSHIP>;
+export type Offer = v.InferOutput<typeof OFFER>;
+export type Refusal = v.InferOutput<typeof REFUSAL>;
 
 /** Throws CommandError. */
 export function decodeRequest(message: JsonObject): JoinRequest & { readonly server: ServerSpec } {
-  const { version, line, addresses, isReplacement, sid, hasData, membership, file } = message;
+  const { version } = message;
   if (version !== packageVersion()) {
     throw new CommandError(
       `the joining board has Picket ${textOf(version, 40)}, and the inviting one ` +
@@ -82,76 +101,24 @@ export function decodeRequest(message: JsonObject): JoinRequest & { readonly ser
       ExitCode.rejected,
     );
   }
-  const text = textOf(line, TEXT_MAX);
-  const parsed = parseServerLine(0, text);
-  if (typeof parsed === 'string' || !isHost(parsed.server.host)) throw malformed('request');
-  return {
-    version,
-    line: text,
-    server: parsed.server,
-    addresses: itemsOf(addresses, ADDRESSES_MAX).map((it) => textOf(it, TEXT_MAX)),
-    isReplacement: isReplacement === true,
-    sid: integerOf(sid, 0, SID_MAX),
-    hasData: hasData === true,
-    membership: decodeMembership(membership),
-    file: textOf(file, TEXT_MAX),
-  };
+  const request = decode(REQUEST, message) ?? malformed('request');
+  const parsed = parseServerLine(0, request.line);
+  if (typeof parsed === 'string' || !isHost(parsed.server.host)) malformed('request');
+  return { ...request, server: parsed.server };
 }
 
 /** Throws a refusal as a CommandError. */
 export function decodeOffer(
   message: JsonObject,
 ): Offer & { readonly servers: readonly ServerSpec[] } {
-  const { refusal, exitCode, sid, ensembleId, members, onlineSids, settings } = message;
-  const { domain, clusterKey, superLogin, files } = message;
-  if (refusal !== undefined)
-    throw new CommandError(
-      textOf(refusal, TEXT_MAX),
-      integerOf(exitCode, 1, 255) ?? ExitCode.rejected,
-    );
-  const configuration = typeof members === 'string' ? parseConfiguration(members) : null;
-  const hasSecrets = typeof clusterKey === 'string' && typeof superLogin === 'string';
-  if (configuration === null || !hasSecrets || !isInteger(sid, 0, SID_MAX))
-    throw malformed('offer');
-  const entries = Object.entries(fieldsOf(settings));
-  return {
-    sid,
-    ensembleId: textOf(ensembleId, TEXT_MAX),
-    members: configuration.text,
-    servers: configuration.servers,
-    onlineSids: itemsOf(onlineSids).filter((it) => isInteger(it)),
-    settings: Object.fromEntries(
-      entries.flatMap(([key, it]) => (typeof it === 'string' ? [[key, it]] : [])),
-    ),
-    domain: textOf(domain, TEXT_MAX),
-    clusterKey,
-    superLogin,
-    files: decodeFiles(files),
-  };
+  const refused = decode(REFUSAL, message);
+  if (refused !== null) throw new CommandError(refused.refusal, refused.exitCode);
+  const offer = decode(OFFER, message) ?? malformed('offer');
+  const { text: members, servers } = parseConfiguration(offer.members) ?? malformed('offer');
+  return { ...offer, members, servers };
 }
 
-function decodeFiles(value: unknown): SharedFiles {
-  const { users, brokerPassword, brokerCa } = fieldsOf(value);
-  const text = (it: unknown): string | undefined => (typeof it === 'string' ? it : undefined);
-  const decodeUser = (pair: unknown): [string, string] => {
-    const [user, password] = itemsOf(pair).map(text);
-    if (user === undefined || password === undefined) throw malformed('offer');
-    return [user, password];
-  };
-  return {
-    users: Array.isArray(users) ? users.map(decodeUser) : undefined,
-    brokerPassword: text(brokerPassword),
-    brokerCa: text(brokerCa),
-  };
-}
-
-function decodeMembership(value: unknown): JoinerMembership | null {
-  const { sid, ensembleId, members, hasLeader } = fieldsOf(value);
-  if (!isInteger(sid, 0, SID_MAX) || typeof members !== 'string') return null;
-  return { sid, ensembleId: textOf(ensembleId, TEXT_MAX), members, hasLeader: hasLeader === true };
-}
-
-function malformed(kind: string): CommandError {
+function malformed(kind: string): never {
   const remedy = 'install the same build of Picket on both boards';
-  return new CommandError(`the ${kind} is malformed; ${remedy}`, ExitCode.rejected);
+  throw new CommandError(`the ${kind} is malformed; ${remedy}`, ExitCode.rejected);
 }

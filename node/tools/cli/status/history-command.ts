@@ -61,7 +61,7 @@ async function queryHistory(host: Endpoint): Promise<ServerHistory | string> {
   if (sid !== null) return { source, sid, events };
   const status = await queryServer(host);
   if (status.kind === 'noResponse') return noResponseText([host], status);
-  return `${source} keeps no fault history; that needs Picket 0.3.0 or later`;
+  return `${source} keeps no fault history; query a server that runs Picket`;
 }
 
 function readFromDisk(configFile: string): (ServerHistory | string)[] {

@@ -39,7 +39,7 @@ export function statusLines(
   ];
 }
 
-/** The output for a server that supports only `srvr`: ZooKeeper or an older Picket. */
+/** The output for a server that supports only `srvr`, like ZooKeeper. */
 export function srvrStatusLines(server: string, lines: readonly string[]): string[] {
   const { kind, software } = parseSrvr(lines.join('\n'));
   if (kind === 'refused') {
@@ -47,7 +47,7 @@ export function srvrStatusLines(server: string, lines: readonly string[]): strin
   }
   const name = software && `${software.product} ${software.version}`;
   return [
-    `${server} runs ${name ?? 'Apache ZooKeeper or an earlier Picket'}.`,
+    `${server} runs ${name ?? 'Apache ZooKeeper or another version of Picket'}.`,
     'It does not report board health: query a server that runs this version of Picket.',
     'Its response to srvr:',
     '',
@@ -136,7 +136,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
       .filter(({ role }) => isServingRole(role) === isServing)
       .map(({ sid }) => sid);
     const reason = isServing
-      ? 'Apache ZooKeeper and earlier versions of Picket do not report it'
+      ? 'Apache ZooKeeper does not report it'
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
     if (sids.length > 0) yield `The health of ${formatServers(sids)} is unknown: ${reason}.`;
   }

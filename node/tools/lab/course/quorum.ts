@@ -3,7 +3,7 @@
  * znodes are read from every board. The scenario defines the partition and the server lists.
  */
 import { ErrorCode } from '../../../core/request/error-code.ts';
-import { decodeBoards } from '../../../server/ensemble/boards-response.ts';
+import { decodeBoards } from '../../../server/admin/words/boards-response.ts';
 import { lockAndSetAside } from '../../../storage/offline/set-aside.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';

@@ -25,8 +25,8 @@ export function findPendingChange(
   config: PeerConfig,
   view: BrdsResponse | undefined,
 ): PendingChange | undefined {
-  const running = view?.settings;
-  if (view === undefined || running === undefined) return undefined;
+  if (view === undefined) return undefined;
+  const running = view.settings;
   const written = sharedSettings(config);
   const compare = comparerOf(config, view);
   const all = Object.keys({ ...linePrints(config), ...view.lines, ...written, ...running });
@@ -59,11 +59,11 @@ export function comparerOf(
       if (sharesKey && own !== other) return 'differs';
       if (sharesKey && own !== SET) return 'same';
     }
-    const [own, other] = [effective[key], view?.settings?.[key]];
+    const [own, other] = [effective[key], view?.settings[key]];
     if (other === undefined) {
       // A server reports the bridge's settings only if it has a bridge.
       const lacksBridge =
-        view?.settings?.['picket.mqtt.url'] === NOT_SET && config.mqtt !== undefined;
+        view?.settings['picket.mqtt.url'] === NOT_SET && config.mqtt !== undefined;
       return lacksBridge && key.startsWith('picket.mqtt.') ? 'differs' : 'unknown';
     }
     if (own !== other) return 'differs';

@@ -86,7 +86,7 @@ export async function surveyEnsemble(
   const newer = viewsOf(members).find(
     (view) => view.leaderSid !== null && versionOf(view) > config.configVersion,
   );
-  if (newer?.settings !== undefined && config.reconfigEnabled) {
+  if (newer !== undefined && config.reconfigEnabled) {
     members = await surveyMembers(serversOf(newer.settings));
   }
   // Ignore standalone servers: they report themselves as leaders, but not of this ensemble.

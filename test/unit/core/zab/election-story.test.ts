@@ -14,7 +14,8 @@ import {
 } from '../../../../node/core/elections/election-story.ts';
 import { serverName, summarizeRecord } from '../../../../node/core/elections/election-text.ts';
 import { Prng } from '../../../../node/core/prng.ts';
-import { decodeHistory, encodeHistory } from '../../../../node/server/admin/events/event-format.ts';
+import { decodeElections } from '../../../../node/server/admin/events/election-format.ts';
+import { encodeHistory } from '../../../../node/server/admin/events/event-format.ts';
 import { ZabLab } from '../../../helpers/zab/zab-lab.ts';
 
 function startCluster(participants: number, seed = 1, observers = 0) {
@@ -116,7 +117,7 @@ test('a degraded board declines, and only its own record knows why', () => {
   assert.equal(tell().summary, reason);
   const { summary, gaps } = tell([[2, 'unsupported']]);
   assert.match(summary, /^Server 1 won: (server 2 declined to lead|no other .* better vote)\.$/);
-  assert.match(gaps.join(), /server 2 is missing: ZooKeeper, and Picket before/);
+  assert.match(gaps.join(), /server 2 is missing: ZooKeeper keeps no record/);
 });
 
 test('a transfer has a reason and no votes', () => {
@@ -194,7 +195,7 @@ test('random failovers: each change of a vote follows a message with that vote',
       write();
     }
     const records = recordsOf(1) ?? [];
-    assert.deepEqual(decodeHistory(encodeHistory(1, [], records)).elections, records);
+    assert.deepEqual(decodeElections(1, encodeHistory(1, [], records)), records);
   }
 });
 
@@ -226,6 +227,6 @@ test('a response with foreign or hostile records is read safely', () => {
   const { elections } = JSON.parse(header);
   const others = [null, 7, { ...record, outcome: 'lottery' }, { ...record, epoch: '1' }];
   const text = JSON.stringify({ ...JSON.parse(header), elections: [...others, ...elections] });
-  assert.deepEqual(decodeHistory(text).elections, [{ ...record, cause: 'EIO: … ?[2J' }]);
-  assert.equal(decodeHistory(encodeHistory(1, [])).elections, null);
+  assert.deepEqual(decodeElections(1, text), [{ ...record, cause: 'EIO: … ?[2J' }]);
+  assert.equal(decodeElections(2, text), null);
 });

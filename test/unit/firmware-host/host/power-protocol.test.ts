@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { denialReason } from '../../../../firmware-host/host/power/authorization.ts';
+import { OFF_MS_MAX } from '../../../../firmware-host/host/power/off-times.ts';
 import {
   createCommand,
   decodePowerCommand,
   decodePowerMessage,
-  OFF_MS_MAX,
   outcome,
 } from '../../../../firmware-host/host/power/protocol.ts';
 
@@ -61,7 +61,7 @@ describe("a host agent's response", () => {
     assert.equal(decodePowerMessage(new Map()), null);
   });
 
-  it('is busy only if it has the isBusy field, which released host agents omit', () => {
+  it('is busy only if isBusy is true', () => {
     for (const busyField of [{ isBusy: true }, { isBusy: 'yes' }, {}]) {
       const sent = { type: 'outcome', outcome: { end: 'failed', text: 'No.', ...busyField } };
       assert.deepEqual(decodePowerMessage(new Map(Object.entries(sent))), {

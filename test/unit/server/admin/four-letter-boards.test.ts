@@ -27,7 +27,8 @@ describe('brds', () => {
   it('is one line of JSON with the ensemble view, the version and the time', () => {
     const text = runWord('brds', { ...LEADER, version: 'v', boards: boardsView(ensemble()) });
     assert.match(text, /^\{.*\}\n$/);
-    assert.deepEqual(JSON.parse(text), { version: 'v', ...boardsView(ensemble()) });
+    const settings = { settings: LEADER.sharedSettings, fingerprints: {}, lines: {} };
+    assert.deepEqual(JSON.parse(text), { version: 'v', ...boardsView(ensemble()), ...settings });
   });
 
   it('works without a leader and regardless of the whitelist', () => {

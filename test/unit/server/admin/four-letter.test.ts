@@ -115,12 +115,13 @@ describe('conf', () => {
 describe('mntr', () => {
   const quantile = (q: number): number => q * 1000;
 
-  /** Parses only the gauges. The pipeline metrics that follow them are tested separately. */
+  /** Parses only the gauges. Picket's own and the pipeline metrics are tested separately. */
   function parseGauges(text: string): Map<string, string> {
     const lines = text.trimEnd().split('\n');
     const end = lines.findIndex((line) => line.startsWith('zk_proposal_count'));
     const pairs = lines.slice(0, end === -1 ? undefined : end).map((line) => line.split('\t'));
-    return new Map(pairs.map(([key = '', value = '']) => [key, value]));
+    const common = pairs.filter(([key]) => !key?.startsWith('zk_data_'));
+    return new Map(common.map(([key = '', value = '']) => [key, value]));
   }
 
   it("matches the values and formats of ZooKeeper's gauges on a leader", () => {

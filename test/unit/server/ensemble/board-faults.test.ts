@@ -11,16 +11,16 @@ import {
 import { DEFAULT_FAULT_RULES } from '../../../../node/common/signals/fault-rules.ts';
 import { buildFaultTable } from '../../../../node/common/signals/fault-table.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
-import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
+import { decodeBoards } from '../../../../node/server/admin/words/boards-response.ts';
 import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';
 import { findProblems } from '../../../../node/server/ensemble/health/problems.ts';
-import { board, boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
+import { board, brds, ensemble } from '../../../helpers/boards/board-views.ts';
 
 const HOT = "the processor was at 106 °C, close to the board's thermal shutdown";
 
 function findingFor(third: Partial<BoardView>) {
   const boards = [board(1), board(2, { role: 'leading' }), board(3, third)];
-  const json = JSON.stringify({ ...boardsView(ensemble({ askedSid: 1 })), boards });
+  const json = JSON.stringify(brds(ensemble({ boards })));
   const { reports } = assess(decodeBoards(json) ?? assert.fail(), new Map(), 0);
   return { remedy: '', ...(findProblems(reports)[0] ?? assert.fail('no finding')) };
 }
@@ -43,7 +43,7 @@ test('neither its lack of a leader nor its paused bridge gets a remedy of its ow
   const waiting = board(3, { role: 'waiting', health: 'failed', reason: HOT });
   const boards = [board(1), board(2, { role: 'leading' }), waiting];
   const mqtt = { state: 'paused', reason: 'no leader', lag: 0, resyncs: 0 } as const;
-  const first = { version: '', ...boardsView(ensemble({ boards })) };
+  const first = brds(ensemble({ boards }));
   const third = { ...first, askedSid: 3, leaderSid: null, waitsFor: 'its board is hot', mqtt };
   const { reports } = assess(first, new Map([[3, { kind: 'boards', boards: third }]]), 0);
   assert.deepEqual(

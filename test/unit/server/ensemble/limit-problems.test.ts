@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EPOCH_MAX } from '../../../../node/core/zxid.ts';
 import type { BoardsView } from '../../../../node/server/admin/words/boards.ts';
-import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
+import { decodeBoards } from '../../../../node/server/admin/words/boards-response.ts';
 import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';
 import { findProblems } from '../../../../node/server/ensemble/health/problems.ts';
-import { boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
+import { brds, ensemble } from '../../../helpers/boards/board-views.ts';
 
 function withEpochsLeft(left: number): Partial<BoardsView> {
   return { journal: { epoch: EPOCH_MAX - left, zxid: 1, isDiverged: false } };
@@ -20,7 +20,7 @@ for (const [fields, expected] of [
   [{ sequences: { parents: 1, numbersLeft: 0 } }, /^error: .* has 0 sequence numbers left;/],
 ] as const) {
   test(`limits: ${JSON.stringify(fields)}`, () => {
-    const own = decodeBoards(JSON.stringify(boardsView(ensemble(), fields))) ?? assert.fail();
+    const own = decodeBoards(JSON.stringify(brds(ensemble(), fields))) ?? assert.fail();
     const findings = findProblems(assess(own, new Map(), 0).reports);
     const texts = findings.flatMap((it) =>
       it.code === 'limit' ? `${it.severity}: ${it.text}` : [],

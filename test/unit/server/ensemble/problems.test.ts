@@ -3,11 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Advice } from '../../../../node/core/boards/board-format.ts';
 import type { BrdsResponse } from '../../../../node/server/admin/words/boards.ts';
-import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
+import { decodeBoards } from '../../../../node/server/admin/words/boards-response.ts';
 import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';
-import { findProblems } from '../../../../node/server/ensemble/health/problems.ts';
 import { judge } from '../../../../node/server/ensemble/health/verdict.ts';
-import { board, boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
+import { board, brds, ensemble } from '../../../helpers/boards/board-views.ts';
 
 type Fields = Partial<BrdsResponse>;
 
@@ -18,7 +17,7 @@ const WITHOUT_3 = [board(1), board(2, { role: 'leading' }), board(3, { role: 'of
 /** The responses pass through the decoder. Server 1 is queried first. */
 function assessOf(first: Fields, others: Record<number, Fields> = {}) {
   const respond = (askedSid: number, fields: Fields): BrdsResponse => {
-    const view = { ...boardsView(ensemble({ askedSid })), settings: SETTINGS, ...fields };
+    const view = brds(ensemble({ askedSid }), { settings: SETTINGS, ...fields });
     return decodeBoards(JSON.stringify(view)) ?? assert.fail();
   };
   const responses = Object.entries(others).map(
@@ -35,7 +34,7 @@ function commandsOf(first: Fields, others?: Record<number, Fields>): string[] {
 const certificates = [{ key: 'ssl.keyStore.location', subject: 'CN=a', expiresAtMs: 1e9 + 1 }];
 
 for (const [code, isPrivate, first, third] of [
-  ['tree-full', false, {}, { tree: { bytes: 99, bytesMax: 100 } }],
+  ['tree-full', false, {}, { tree: { bytes: 99, bytesMax: 100, copyBytesMax: 100 } }],
   ['certificate', false, { boards: [board(1, { certificates }), board(2), board(3)] }, {}],
   [
     'duplicate-id',
@@ -107,47 +106,32 @@ test('lost boards that outnumber a recovered server do not blame it', () => {
   );
 });
 
-test('a recovery is not offered to a new ensemble, also if only the text says so', () => {
+test('a recovery is not offered to a new ensemble', () => {
   const boards = [1, 2, 3].map((sid) => board(sid, { role: sid > 1 ? 'offline' : 'looking' }));
   const offer = (fields: Fields) => commandsOf({ boards, leaderSid: null, ...fields });
   const waitsFor = 'a new ensemble waits for all its servers';
   assert.deepEqual(offer({ waitsFor, isFounding: false }), ['sudo picket recover']);
   assert.deepEqual(offer({ waitsFor: 'reworded', isFounding: true }), []);
-  assert.deepEqual(offer({ waitsFor }), []);
-});
-
-test('only doctor names the servers that are too old to report their access settings', () => {
-  const assessment = assessOf(
-    {},
-    { 2: { settings: { 'server.1': 'a:1:2' } }, 3: { settings: undefined } },
-  );
-  assert.match(findProblems(assessment.reports)[0]?.text ?? '', /servers 2 and 3 .*not compared/);
-  assert.deepEqual(judge(assessment).findings, []);
 });
 
 test('the advice for a full tree never exceeds what the smallest board can copy', () => {
   const mib = 2 ** 20;
-  const tree = (bytes: number, copyBytesMax?: number): Fields => ({
-    tree: {
-      bytes: bytes * mib,
-      bytesMax: bytes * mib,
-      ...(copyBytesMax && { copyBytesMax: copyBytesMax * mib }),
-    },
+  const tree = (bytes: number, copyBytesMax: number): Fields => ({
+    tree: { bytes: bytes * mib, bytesMax: bytes * mib, copyBytesMax: copyBytesMax * mib },
   });
-  const advise = (bytes: number, smallest?: number): string[] =>
+  const advise = (bytes: number, smallest: number): string[] =>
     commandsOf(tree(bytes, 377), { 2: tree(bytes, 377), 3: tree(bytes, smallest) });
   assert.deepEqual(advise(100, 172), [`sudo picket config set picket.tree.bytesMax=${150 * mib}`]);
   assert.deepEqual(advise(130, 172), [`sudo picket config set picket.tree.bytesMax=${172 * mib}`]);
   assert.deepEqual(advise(172, 172), []);
-  // An older server does not report its memory, and neither does one that is down.
-  assert.deepEqual(advise(100), []);
+  // A server that is down does not report its memory.
   assert.deepEqual(commandsOf(tree(100, 377), { 2: tree(100, 377) }), []);
   const assessment = assessOf(tree(172, 172));
   assert.equal(assessment.status.state, 'well');
   assert.match(judge(assessment).text, /^The tree is full: writes that add data fail/);
 });
 
-test("an obstacle keeps its steps, and an older server's keeps its text", () => {
+test('an obstacle keeps its steps, and one without a command keeps its text', () => {
   const steps = [{ text: 'run', board: 'each', command: 'picket doctor' }] as const;
   const stepsOf = (obstacle: Advice) => {
     const third = { leaderSid: null, waitsFor: 'r', isFounding: false, obstacle };

@@ -10,7 +10,7 @@ import {
 } from '../../../../node/server/ensemble/health/own-problems.ts';
 import { startSelfCheck } from '../../../../node/server/main/self-check.ts';
 import type { FindingSummary } from '../../../../node/server/mqtt/envelope.ts';
-import { board, boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
+import { board, brds, ensemble } from '../../../helpers/boards/board-views.ts';
 import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../../helpers/system/recording-log.ts';
 
@@ -19,7 +19,7 @@ const NOW_MS = Date.UTC(2031, 0, 1);
 const hoursAgo = (hours: number) => (NOW_MS - hours * HOUR_MS) / 1000;
 
 function problemsOf(fields: Partial<BrdsResponse>, facts: Partial<OwnFacts> = {}): string[] {
-  const own = { version: '', ...boardsView(ensemble()), ...fields };
+  const own = brds(ensemble(), fields);
   const all = { nowMs: NOW_MS, uptimeMs: 0, wearPercent: 89, disks: [], ...facts };
   return findOwnProblems(own, all).map((it) => `${it.severity} ${it.code}: ${it.text}`);
 }

@@ -1,15 +1,14 @@
 /** The bridge state in `picket status` when the leader supports only `srvr`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
 import { collectBridges } from '../../../../node/server/ensemble/bridge-status.ts';
 import type { StatusResponse } from '../../../../node/server/ensemble/query-server.ts';
+import { brds, ensemble } from '../../../helpers/boards/board-views.ts';
 
 function bridgeStateWithLeader(version: string): string | undefined {
-  const mqtt = { state: 'standby', reason: '', lag: 0, resyncs: 0 };
-  const text = JSON.stringify({ askedSid: 1, timeMs: 1, boards: [{ sid: 1, host: 'pi1' }], mqtt });
+  const mqtt = { state: 'standby', reason: '', lag: 0, resyncs: 0 } as const;
   const responses = new Map<number, StatusResponse>([
-    [1, { kind: 'boards', boards: decodeBoards(text) ?? assert.fail() }],
+    [1, { kind: 'boards', boards: brds(ensemble(), { mqtt }) }],
     [2, { kind: 'srvr', lines: [`Zookeeper version: ${version}`, 'Mode: leader'] }],
   ]);
   return collectBridges(responses, 2).mqtt?.[0]?.state;

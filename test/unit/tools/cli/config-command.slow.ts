@@ -5,11 +5,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import { readClusterKey } from '../../../../node/common/config/cluster-key.ts';
 import { sharedSettings } from '../../../../node/common/config/config-text.ts';
 import { linePrints } from '../../../../node/common/config/line-prints.ts';
 import { readConfig } from '../../../../node/common/config/load-config.ts';
-import { privateSettings } from '../../../../node/common/config/private-settings.ts';
 import { ExitCode } from '../../../../node/server/runtime/exit-codes.ts';
 import { isKeyReplaced } from '../../../../node/tools/cli/check/key-findings.ts';
 import { describeOthers } from '../../../../node/tools/cli/config/comparison.ts';
@@ -106,11 +104,11 @@ test('what a server does not report is never taken for agreement', () => {
     'unknown',
     'same',
   ]);
-  const compare = comparerOf(config, { settings });
-  assert.deepEqual(keys.map(compare), ['differs', 'unknown', 'unknown', 'same']);
-  const server = { sid: 2, host: 'pi2', keys: [], obstacle: 'it is old', compare };
+  const compare = comparerOf(config, undefined);
+  assert.deepEqual(new Set(keys.map(compare)), new Set(['unknown']));
+  const server = { sid: 2, host: 'pi2', keys: [], obstacle: 'it is down', compare };
   assert.deepEqual(describeOthers([server], ['maxCnxns'], { maxCnxns: null }, 'whole'), [
-    'pi2 (server 2) could not be compared: it is old.',
+    'pi2 (server 2) could not be compared: it is down.',
     'Run there:',
     '  sudo picket config unset maxCnxns',
   ]);
@@ -146,12 +144,11 @@ test("the manual's command generates a cluster key, but keeps an existing one", 
   assert.equal(second, first);
 });
 
-test('a key counts as replaced, also on a 0.4.0 server, but in no step of a rotation', () => {
+test('a key counts as replaced, but in no step of a rotation', () => {
   const dir = tempDir();
   for (const name of 'ab') fs.writeFileSync(path.join(dir, name), `${name}7c1e09f4b2d85a36e\n`);
   const configOf = ([first, second]: string) =>
     read(
-      `DigestAuthenticationProvider.superDigest=super:${'A'.repeat(27)}=`,
       `picket.cluster.keyFile=${dir}/${first}`,
       second === undefined ? '' : `picket.cluster.secondKeyFile=${dir}/${second}`,
     ).config;
@@ -159,8 +156,6 @@ test('a key counts as replaced, also on a 0.4.0 server, but in no step of a rota
     const [running = '', written = ''] = step.split(' ');
     const [old, now] = [configOf(running), configOf(written)];
     assert.equal(isKeyReplaced(now, { lines: linePrints(old) }), step.startsWith('a b'), step);
-    const fingerprints = privateSettings(old, readClusterKey(old));
-    assert.equal(isKeyReplaced(now, { fingerprints }), step === 'a b', step);
   }
 });
 

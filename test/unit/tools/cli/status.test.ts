@@ -9,11 +9,11 @@ import { formatAge } from '../../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { LAGGING } from '../../../../node/core/zab/leader/catch-up.ts';
 import type { BrdsResponse } from '../../../../node/server/admin/words/boards.ts';
-import { decodeBoards } from '../../../../node/server/ensemble/boards-response.ts';
+import { decodeBoards } from '../../../../node/server/admin/words/boards-response.ts';
 import { assess } from '../../../../node/server/ensemble/ensemble-status.ts';
 import { judge } from '../../../../node/server/ensemble/health/verdict.ts';
 import { srvrStatusLines, statusLines } from '../../../../node/tools/cli/status/status-text.ts';
-import { board, boardsView, ensemble } from '../../../helpers/boards/board-views.ts';
+import { board, brds, ensemble } from '../../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -26,7 +26,7 @@ function boardStatus(sid: number, { forMs, ...overrides }: Overrides = {}): Boar
 
 function status(overrides: Partial<BrdsResponse> = {}): BrdsResponse {
   const boards = [boardStatus(1), boardStatus(2, { role: 'leading' }), boardStatus(3)];
-  return { ...boardsView(ensemble({ boards })), version: '', ...overrides };
+  return brds(ensemble({ boards }), overrides);
 }
 
 function render(view: BrdsResponse, askedSid: number, showsHardware = false): string[] {
@@ -158,7 +158,7 @@ describe('picket status output', () => {
     const remedy = 'move server 2 to power=c';
     const domains = { lethal: [{ domain: 'power=a', sids: [1, 2], remedy }], shared: ['site=x'] };
     const lines = render(status({ askedSid: 2, mayFail: 0, boards, domains }), 1);
-    assert.deepEqual(lines.slice(0, 21), [
+    assert.deepEqual(lines.slice(0, 20), [
       'Degraded. Leader: server 2. Tolerates no failures.',
       '',
       'server  host          role       health    temp   lag  disk',
@@ -173,8 +173,7 @@ describe('picket status output', () => {
       '5       board5.local  observing  unknown   –      –    –',
       '',
       'The queried server 1 has no leader; this view is from server 2.',
-      'The health of server 5 is unknown: Apache ZooKeeper and earlier versions of',
-      'Picket do not report it.',
+      'The health of server 5 is unknown: Apache ZooKeeper does not report it.',
       '',
       'Error: server 3 (board3.local) is offline.',
       '  Remedy: check its power and network, and run there:',
@@ -230,7 +229,7 @@ describe('decodeBoards', () => {
   const encode = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
   it("decodes a server's response", () => {
-    const response = { version: '1', ...boardsView(ensemble()) };
+    const response = brds(ensemble());
     assert.deepEqual(decodeBoards(encode(response)), response);
   });
 
@@ -243,7 +242,7 @@ describe('decodeBoards', () => {
       overrides: [1],
     };
     const view = {
-      ...boardsView(ensemble()),
+      ...brds(ensemble()),
       boards: [futureBoard],
       hasGroups: undefined,
       domains: 5,
@@ -252,6 +251,38 @@ describe('decodeBoards', () => {
     assert.deepEqual(decoded?.boards, [board(1, { role: null, health: null, celsius: null })]);
     assert.equal(decoded?.hasGroups, true);
     assert.deepEqual(decoded?.domains, { lethal: [], shared: [] });
+  });
+
+  it('keeps a response whose required parts have values from a later version', () => {
+    const { site, data, ...rest } = brds(ensemble());
+    const later = { site: { ...site, installation: 'snap' }, data: { ...data, state: 'moving' } };
+    const unknown = { mqtt: { state: 'dreaming' }, weather: 'fine' };
+    assert.deepEqual(decodeBoards(encode({ ...rest, ...later, ...unknown })), {
+      ...rest,
+      site,
+      data: { ...data, state: null },
+    });
+  });
+
+  it('rejects a response without a part that every supported version sends', () => {
+    for (const name of [
+      'voters',
+      'site',
+      'tree',
+      'journal',
+      'data',
+      'settings',
+      'fingerprints',
+      'lines',
+    ])
+      assert.equal(decodeBoards(encode({ ...brds(ensemble()), [name]: undefined })), null, name);
+  });
+
+  it('limits the length of texts and lists', () => {
+    const long = 'x'.repeat(2000);
+    const view = brds(ensemble(), { version: long, refusals: Array(300).fill(long) });
+    const { version, refusals = [] } = decodeBoards(encode(view)) ?? assert.fail();
+    assert.deepEqual([version.length, refusals.length, refusals[0]?.length], [300, 256, 1000]);
   });
 
   it('replaces control characters and discards invalid numbers', () => {
@@ -271,7 +302,7 @@ describe('decodeBoards', () => {
       lethal: [{ domain: controlText, sids: [1, 999], remedy: controlText }],
       shared: [controlText],
     };
-    const view = { ...boardsView(ensemble()), version: controlText, boards: [first], domains };
+    const view = { ...brds(ensemble()), version: controlText, boards: [first], domains };
     const decoded = decodeBoards(encode(view));
     assert.ok(decoded !== null);
     const sanitized = 'a?[2J?1m?b??';
@@ -291,12 +322,12 @@ describe('decodeBoards', () => {
   for (const [description, text] of [
     ['nothing', ''],
     ['not JSON', 'This ZooKeeper instance is not currently serving requests\n'],
-    ['a truncated response', encode({ version: '1', ...boardsView(ensemble()) }).slice(0, 200)],
+    ['a truncated response', encode(brds(ensemble())).slice(0, 200)],
     ['a list', '[]'],
     ['null', 'null'],
-    ['no boards', encode({ ...boardsView(ensemble()), boards: [] })],
-    ['boards without the queried server', encode(boardsView(ensemble({ askedSid: 9 })))],
-    ['a board without a host', encode(boardsView(ensemble({ boards: [board(1, { host: '' })] })))],
+    ['no boards', encode({ ...brds(ensemble()), boards: [] })],
+    ['boards without the queried server', encode(brds(ensemble({ askedSid: 9 })))],
+    ['a board without a host', encode(brds(ensemble({ boards: [board(1, { host: '' })] })))],
   ] as const) {
     it(`rejects invalid input: ${description}`, () => assert.equal(decodeBoards(text), null));
   }
@@ -304,9 +335,12 @@ describe('decodeBoards', () => {
 
 describe('a server without brds', () => {
   for (const [first, text] of [
-    ['Zookeeper version: 3.9.5-picket-0.1.0, built on 2026', /^h:1 runs Picket 0\.1\.0\.$/],
+    ['Zookeeper version: 3.9.5-picket-1.2.3, built on 2026', /^h:1 runs Picket 1\.2\.3\.$/],
     ['Zookeeper version: 3.8.0-abc, built', /^h:1 runs Apache ZooKeeper 3\.8\.0\.$/],
-    ['This ZooKeeper instance is not currently serving requests', /runs Apache.* or an earlier P/],
+    [
+      'This ZooKeeper instance is not currently serving requests',
+      /runs Apache.* or another version of P/,
+    ],
     ['srvr is not executed because it is not in the whitelist.', /add srvr to its 4lw\.comm/],
   ] as const) {
     it(`is identified by its srvr response: ${first.slice(0, 40)}`, () => {

@@ -12,7 +12,7 @@ import { ZooKeeperClient } from '../../../../client/session/zookeeper-client.ts'
 import { replaceControlCharacters } from '../../../../core/printable.ts';
 import { ErrorCode } from '../../../../core/request/error-code.ts';
 import { childPath, isInSubtree } from '../../../../core/tree/path.ts';
-import { decodeBoards } from '../../../../server/ensemble/boards-response.ts';
+import { decodeBoards } from '../../../../server/admin/words/boards-response.ts';
 import { REGISTRY_SERVICE } from '../../../../server/isos/paths.ts';
 import { BoardsError, type RealOptions } from '../boards.ts';
 import type { ListedBoard } from './listed-boards.ts';

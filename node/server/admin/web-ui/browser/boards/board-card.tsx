@@ -144,5 +144,5 @@ function explainMissingStats(board: Board): string {
   if (board.role === null) return 'No status from the leader, which may be running ZooKeeper.';
   if (!isServingRole(board.role)) return 'It reports its version and load once it has a leader.';
   if (board.health === null) return 'It reports no health or load, like a ZooKeeper server.';
-  return 'Version and load are unavailable: this server or the leader runs Picket before 0.3.0.';
+  return 'It has not reported its version and load yet.';
 }
