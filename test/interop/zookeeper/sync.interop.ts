@@ -64,6 +64,7 @@ test('a ZooKeeper follower confirms syncs; such a leader does not', { skip }, as
     await ensemble.kill(other, 'SIGCONT');
   }
 
+  assert.equal(await restartLeader(PICKET), OTHER);
   // ZooKeeper wins the next election, because it has a session that the restarted server lacks.
   await ensemble.kill(PICKET);
   await connect(APACHE);
