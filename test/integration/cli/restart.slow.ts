@@ -45,12 +45,12 @@ test('one or two voters restart only with --force', async () => {
   client = await connect(boards.map((it) => `127.0.0.1:${it.clientPort}`).join());
 });
 
-test("an older MQTT bridge's id is not taken for another board's turn", async () => {
+test("a stored MQTT bridge id is not taken for another board's turn", async () => {
   await client.set(BRIDGE_ID_PATH, newBridgeIdData(), { version: 0 });
   await b.succeeds('restart --wait 35s', /is serving/);
   const lease = new VersionLease(client, Infinity);
   assert.ok(await lease.take());
-  // The commands of 0.7.0 respect any odd version.
+  // Version 1 was odd already, but no lease.
   assert.equal((await client.stat(BRIDGE_ID_PATH))?.version, 3);
   assert.ok(await new VersionLease(client, Infinity).isHeldByOther());
   await lease.release();

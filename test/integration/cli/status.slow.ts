@@ -158,7 +158,7 @@ describe('picket status', () => {
   });
 
   it('does not trust old votes or closed ports under a leader that reports no roles', async () => {
-    // Picket 0.4.0 reports a ZooKeeper server as looking for 10 s after receiving its last vote.
+    // This role comes from a ZooKeeper server's last vote.
     const stale = { ...UNKNOWN, role: 'looking' } as const;
     const cases = [
       { ports: [null, null], roles: ['following', 'leading', null] },
@@ -175,16 +175,16 @@ describe('picket status', () => {
     }
   });
 
-  it('prints the `srvr` response of an older server and exits with code 32', async () => {
-    const version = '3.9.5-picket-0.1.0, built on 2026-01-01';
+  it('prints the `srvr` response of ZooKeeper and exits with code 32', async () => {
+    const version = '3.9.5-293c895a, built on 2026-01-01';
     const { clientPort } = await startStub(null, { version });
     const { code, output } = await picketStatus(clientPort);
     assert.equal(code, 32);
-    assert.match(output, /runs Picket 0\.1\.0\.\nIt does not report board health/);
+    assert.match(output, /runs Apache ZooKeeper 3\.9\.5\.\nIt does not report board health/);
     assert.match(output, /^Mode: follower$/m);
   });
 
-  it('does not take a server that starts during the query for an older one', async () => {
+  it('does not take a server that starts during the query for ZooKeeper', async () => {
     const { clientPort } = await startStub(ensemble());
     const closedPorts = await claimPorts(1);
     const dial: Dial = ({ host, port }) => dialTcp({ host, port: closedPorts.shift() ?? port });

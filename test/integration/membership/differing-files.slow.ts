@@ -95,7 +95,7 @@ for (const hasClientPorts of [true, false]) {
     const status = await queryStatus(newServer);
     assert.match(status, /server 3 is not serving: .* lists the voters 1, 2, without server 3/);
     assert.match(status, /the voters are 1, 2, 3 on server 3, but 1, 2 on servers 1 and 2/);
-    assert.doesNotMatch(status, /earlier versions|Healthy\.|writes are unavailable/);
+    assert.doesNotMatch(status, /Healthy\.|writes are unavailable/);
     assert.ok(
       status.endsWith(`exit ${hasClientPorts ? ExitCode.impaired : ExitCode.noQuorum}`),
       status,

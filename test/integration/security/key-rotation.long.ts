@@ -7,6 +7,7 @@ import { AgentPort } from '../../../firmware-host/host/power/agent-port.ts';
 import { createCommand, outcome } from '../../../firmware-host/host/power/protocol.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
 import { systemClock } from '../../../node/common/system/system-clock.ts';
+import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import { buildReleased, LAST_RELEASE } from '../../helpers/apache/released.ts';
 import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
 import { ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
@@ -102,7 +103,7 @@ test('power commands pass to and from the last release throughout a rotation', a
     const [oldPort = 0, newPort = 0] = await claimPorts(2);
     const common = { sid: 2, key: to, listenHost: host, timers, log };
     for (const agent of [
-      new old.AgentPort({ ...common, listenPort: oldPort, execute }),
+      new old.AgentPort({ ...common, key: asReleased(to), listenPort: oldPort, execute }),
       new AgentPort({ ...common, listenPort: newPort, execute }),
     ]) {
       await agent.start();
@@ -111,8 +112,17 @@ test('power commands pass to and from the last release throughout a rotation', a
     const sender = { sid: 1, key: from, timers };
     const at = (port: number) => new Map([[2, { host, port }]]);
     const toOld = new RemoteAgents({ ...sender, addresses: at(oldPort) });
-    const fromOld = new old.RemoteAgents({ ...sender, addresses: at(newPort) });
+    const fromOld = new old.RemoteAgents({
+      ...sender,
+      key: asReleased(from),
+      addresses: at(newPort),
+    });
     assert.equal((await toOld.request(2, command)).text, 'It is done.', name);
     assert.equal((await fromOld.request(2, command)).text, 'It is done.', name);
   }
 });
+
+/** The release's modules take the first key, with the second as its property. */
+function asReleased({ first, second }: ClusterKey): Uint8Array {
+  return Object.assign(Buffer.from(first), { second });
+}

@@ -21,6 +21,7 @@ import {
 import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { restartWith, stageLines } from '../../helpers/servers/secured-ensemble.ts';
 import { damageJournal } from '../../helpers/storage/damage-journal.ts';
 import { until } from '../../helpers/system/processes.ts';
 
@@ -58,7 +59,7 @@ function awaitRepair(ensemble: PicketEnsemble, sid: number) {
   return until('the repair', WAIT_MS, () => ensemble.log(sid).includes('"event":"repaired"'));
 }
 
-function _awaitReason(ensemble: PicketEnsemble, sid: number, reason: RegExp) {
+function awaitReason(ensemble: PicketEnsemble, sid: number, reason: RegExp) {
   const read = async () => JSON.stringify(await awaitBoards(ensemble, sid));
   return until(`${reason}`, WAIT_MS, async () => reason.test(await read()));
 }
@@ -122,4 +123,15 @@ test('after damage on a majority, set-aside and recover restore service', async 
   assertExit(needless, ExitCode.notRecovered, /has already joined .* start it/);
   await startAll(ensemble, [2]);
   assert.deepEqual(await listRoot(ensemble, 2), ['kept', 'later']);
+});
+
+test('a damaged server with the wrong cluster key reports why it is not repaired', async (context) => {
+  const config = ['picket.repair=true', ...stageLines('off'), ...STABLE_LEADER];
+  const ensemble = await start(context, { config });
+  await damage(ensemble, 1);
+  await restartWith(ensemble, 1, stageLines('off', 'another-key'), false);
+  await awaitReason(ensemble, 1, /the leader does not respond to repair requests/);
+  await restartWith(ensemble, 1, stageLines('off'));
+  await awaitRepair(ensemble, 1);
+  assert.deepEqual(await listRoot(ensemble, 1), ['kept']);
 });
