@@ -12,7 +12,7 @@ import {
 import { certsLines } from '../../../../node/tools/cli/certs/certs-report.ts';
 import { parseCertificates } from '../../../../node/tools/cli/certs/files.ts';
 import { runPicket } from '../../../helpers/commands/run-picket.ts';
-import { encodeInAllForms } from '../../../helpers/commands/saved-forms.ts';
+import { encodeAsText } from '../../../helpers/commands/saved-forms.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 import { createTestAuthority } from '../../../helpers/tls/certificates.ts';
 
@@ -135,7 +135,7 @@ describe('picket certs', () => {
     const hosts = ['192.0.2.1', 'pi2.example.org', '[2001:db8::3]'];
     const lines = hosts.map((host, index) => `server.${index + 1}=${host}:2888:3888\n`);
     const changes = [];
-    for (const bytes of encodeInAllForms(`clientPort=x\n${lines.join('')}`).values()) {
+    for (const bytes of encodeAsText(`clientPort=x\n${lines.join('')}`).values()) {
       fs.writeFileSync(config, bytes);
       changes.push(...Object.keys(await folder.run({ config })));
     }
