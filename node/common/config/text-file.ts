@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import fs from 'node:fs';
-import { getBOMEncoding, legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { errorCode } from '../../core/system-error.ts';
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -136,7 +136,8 @@ export function decodeFile(
 
 /** The Encoding Standard's "decode". Invalid bytes become U+FFFD, which `decodeFile` checks. */
 export function decodeText(bytes: Uint8Array): string {
-  return normalizeLines(legacyHookDecode(bytes));
+  // The library's own decoders would add over half a megabyte to every process.
+  return normalizeLines(new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8').decode(bytes));
 }
 
 /** Files that were joined with `cat` have byte-order marks at the start of later lines. */
