@@ -6,7 +6,8 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { fieldsOf, isInteger } from '../../../node/common/formats/json.ts';
+import * as v from 'valibot';
+import { FLAG, integer, list, object } from '../../../node/common/formats/schema.ts';
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { limitRepeats } from '../../../node/core/repeat-limit.ts';
@@ -25,14 +26,15 @@ export interface RestoreSchedulerOptions {
   readonly restore: (sid: number) => Promise<void>;
 }
 
-interface OffPeriod {
-  readonly sid: number;
+const OFF_PERIOD = object({
+  sid: integer(0, SID_MAX),
   /** Wall-clock time, because it must outlive this process. */
-  readonly sinceMs: number;
-  readonly forMs: number;
+  sinceMs: v.number(),
+  forMs: v.number(),
   /** The relay restores power by itself; the entry is only informational. */
-  readonly hasTimer: boolean;
-}
+  hasTimer: FLAG,
+});
+type OffPeriod = v.InferOutput<typeof OFF_PERIOD>;
 
 interface PendingRestore {
   readonly period: OffPeriod;
@@ -120,12 +122,11 @@ export class RestoreScheduler {
     }
   }
 
-  private read(): OffPeriod[] {
+  private read(): readonly OffPeriod[] {
     const file = path.join(this.options.directory, POWER_FILE_NAME);
     if (!fs.existsSync(file)) return [];
     try {
-      const items: unknown = JSON.parse(fs.readFileSync(file, 'utf8'));
-      return Array.isArray(items) ? items.flatMap(parseOffPeriod) : [];
+      return v.parse(list(OFF_PERIOD), JSON.parse(fs.readFileSync(file, 'utf8')));
     } catch (error) {
       const remedy = 'check with `picket power status` that every board has power';
       this.options.log.error(`cannot read ${file} (${errorMessage(error)}); ${remedy}`);
@@ -138,11 +139,4 @@ export class RestoreScheduler {
     const file = path.join(this.options.directory, POWER_FILE_NAME);
     replaceFileSync(new OsDisk(), file, JSON.stringify(periods));
   }
-}
-
-function parseOffPeriod(item: unknown): OffPeriod[] {
-  const { sid, sinceMs, forMs, hasTimer } = fieldsOf(item);
-  if (!isInteger(sid, 0, SID_MAX) || typeof sinceMs !== 'number' || typeof forMs !== 'number')
-    return [];
-  return [{ sid, sinceMs, forMs, hasTimer: hasTimer === true }];
 }

@@ -83,6 +83,7 @@ function readHalt(fields: ReadonlyMap<string, unknown>): BoardHalt {
   return {
     sid: readCount(fields, 'sid'),
     reason: readText(fields, 'reason'),
+    faultSignal: readText(fields, 'faultSignal'),
     agoMs: readCount(fields, 'agoMs'),
   };
 }

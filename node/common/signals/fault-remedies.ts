@@ -1,5 +1,5 @@
 /** What to do about each fault of a board. */
-import type { SignalName } from './signal.ts';
+import { SIGNALS, type SignalName } from './signal.ts';
 
 const POWER_REMEDY = 'use a stronger power supply, and a short, thick cable';
 export const UPS_REMEDY = 'restore mains power, and check the UPS';
@@ -21,8 +21,8 @@ export const FAULT_REMEDIES: Readonly<Partial<Record<SignalName, string>>> = {
 };
 
 /**
- * Reports and dying gasps carry only a fault's reason, in every released version. These patterns
- * match the reasons in `fault-table.ts`, and those for a UPS alarm and the rejoin backoff.
+ * Dying gasps, and the reports of a 0.8.0 server, carry only a fault's reason. These patterns match
+ * the reasons in `fault-table.ts`, and those for a UPS alarm and the rejoin backoff.
  */
 const REASONS: ReadonlyArray<readonly [SignalName, RegExp]> = [
   ['heat', /the processor was (?:at|too hot)|signal "heat"/],
@@ -36,8 +36,13 @@ const REASONS: ReadonlyArray<readonly [SignalName, RegExp]> = [
   ['flushes', /journal flush/],
 ];
 
-/** The remedy for the fault that a server gives as its reason; undefined for any other reason. */
-export function remedyForReason(reason: string): string | undefined {
-  const [signal] = REASONS.find(([, pattern]) => pattern.test(reason)) ?? [];
+/** The remedy for the fault that a server reports; undefined unless a board signal caused it. */
+export function remedyForFault(fault: {
+  reason: string;
+  faultSignal?: string;
+}): string | undefined {
+  const signal =
+    SIGNALS.find((it) => it === fault.faultSignal) ??
+    REASONS.find(([, pattern]) => pattern.test(fault.reason))?.[0];
   return signal && FAULT_REMEDIES[signal];
 }

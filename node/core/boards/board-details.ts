@@ -25,6 +25,8 @@ export interface BoardDetails {
   readonly dataProblem?: string;
   /** Absent unless the damage would stop a restart. */
   readonly onRestart?: RestartOutcome;
+  /** The board signal behind its `reason`, such as `heat`; absent if there is another cause. */
+  readonly faultSignal?: string;
   /** Which of its board's signals are lost, and why; absent if none. */
   readonly sensorProblem?: string;
   /** How far it has caught up with the leader, or why that failed; absent once it serves. */
@@ -45,6 +47,7 @@ export function pickBoardDetails(
   const volatileStorage = parseReason(report.volatileStorage);
   const dataProblem = parseReason(report.dataProblem);
   const onRestart = RESTART_OUTCOMES.find((outcome) => outcome === report.onRestart);
+  const faultSignal = parseReason(report.faultSignal);
   const sensorProblem = parseReason(report.sensorProblem);
   const catchUp = parseReason(report.catchUp);
   // Each view calls this for each board, and spreading costs much more than assigning.
@@ -59,6 +62,7 @@ export function pickBoardDetails(
   if (report.isDegradedByStorage === true) details.isDegradedByStorage = true;
   if (dataProblem !== '') details.dataProblem = dataProblem;
   if (onRestart !== undefined) details.onRestart = onRestart;
+  if (faultSignal !== '') details.faultSignal = faultSignal;
   if (sensorProblem !== '') details.sensorProblem = sensorProblem;
   if (catchUp !== '') details.catchUp = catchUp;
   return details;

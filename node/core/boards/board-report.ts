@@ -17,6 +17,8 @@ export type Health = (typeof HEALTHS)[number];
 export interface BoardHalt {
   readonly sid: number;
   readonly reason: string;
+  /** As in `BoardDetails`; empty if unknown. */
+  readonly faultSignal: string;
   readonly agoMs: number;
 }
 

@@ -49,6 +49,7 @@ import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import type { BoardMonitor } from './board/board-monitor.ts';
 import type { BoardReports } from './board/board-reports.ts';
 import type { FaultCause } from './board/fault-store.ts';
+import { signalOf } from './board/rejoin-backoff.ts';
 import { lostWritesAdvice } from './data-advice.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -338,7 +339,7 @@ export class PeerRuntime {
    */
   failStop(reason: string, cause: FaultCause = 'power'): void {
     if (this.isHalted) return;
-    this.notifyPeers(reason);
+    this.notifyPeers(reason, cause);
     this.halt(ExitCode.failStop, reason);
     this.options.log.error(`halting: ${reason}`);
     this.monitor.recordFault(cause, reason);
@@ -664,7 +665,7 @@ export class PeerRuntime {
     const isFull = explained instanceof DiskFullError;
     const error = isFull ? explained : cause;
     if (isFull) this.options.hooks.onDiskFull?.();
-    this.notifyPeers(`its disk has failed: ${error.message}`);
+    this.notifyPeers(`its disk has failed: ${error.message}`, 'card');
     this.halt(exitCode, `storage failed: ${error.message}`);
     this.options.log.error('storage failed; halting', { error: error.message });
     if (!isFull) this.monitor.recordFault('card', error.message);
@@ -678,11 +679,11 @@ export class PeerRuntime {
   }
 
   /** Tells the peers that this server is about to halt. */
-  private notifyPeers(reason: string): void {
+  private notifyPeers(reason: string, cause: FaultCause): void {
     if (this.isHalted) return;
     this.net?.sendDyingGasp(reason);
     // Without a cluster key, peers are notified only over the quorum links.
-    this.boards.reportHalt(reason);
+    this.boards.reportHalt(reason, signalOf(cause) ?? undefined);
     this.net?.flush();
   }
 

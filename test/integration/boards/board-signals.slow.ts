@@ -285,6 +285,7 @@ describe('board signals on real servers', { skip: skipReason() }, () => {
         assert.fail(`${error.message}\n${logsOf(ensemble)}`),
       );
       await awaitHealth(sid, 'degraded', fault.reason);
+      assert.equal((await fetchView(sid))?.faultSignal, fault.signal);
       await awaitLeader(ensemble, sid);
       fault.repair(treeOf(sid));
     });
@@ -311,12 +312,19 @@ describe('board signals on real servers', { skip: skipReason() }, () => {
     await until('the server to halt', WAIT_MS, () => ensemble.exitCode(sid) === 26);
     await awaitLeader(ensemble, sid);
     await awaitHealth(sid, 'failed', reason);
+    assert.equal((await fetchView(sid))?.faultSignal, 'mains');
     await ensemble.restart(sid, false);
     await until(
       'the server to wait for its board',
       WAIT_MS,
       async () => (await fetchView(sid))?.role === 'waiting',
     );
+    await until('the server to report its signal', WAIT_MS, async () => {
+      const own: BrdsResponse = JSON.parse(
+        await fourLetter(ensemble.server(sid).clientPort, 'brds'),
+      );
+      return /^(battery|mains)$/.test(own.boards.find((it) => it.sid === sid)?.faultSignal ?? '');
+    });
     tree.put(`${BATTERY}/status`, 'Charging');
     await ensemble.awaitServing([sid]);
     assert.match(logOf(sid), /this server is rejoining the ensemble: the board has recovered/);

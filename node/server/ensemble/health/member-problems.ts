@@ -10,7 +10,7 @@ import {
   setAsideRemedy,
 } from '../../../common/config/remedies.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
-import { remedyForReason } from '../../../common/signals/fault-remedies.ts';
+import { remedyForFault } from '../../../common/signals/fault-remedies.ts';
 import {
   formatCriticalDomain,
   formatServers,
@@ -164,11 +164,12 @@ function* servingProblems(reports: Reports): Findings {
   // After a split brain, the remedy for an offline server could be to keep it stopped.
   const isSplit = views.some((it) => it.splitBrain);
   const ownHost = boards.find(({ sid }) => sid === reports.own?.askedSid)?.host;
-  for (const { sid, host, health, reason } of leaderSid === null || isSplit ? [] : boards) {
+  for (const board of leaderSid === null || isSplit ? [] : boards) {
+    const { sid, host, health, reason } = board;
     const responds = [...outsiders.map((it) => it.sid), ...views.map((it) => it.askedSid)];
     if (!missingSids.includes(sid) || responds.includes(sid)) continue;
     const text = `server ${sid} (${host}) is offline`;
-    const cure = health === 'failed' ? remedyForReason(reason) : undefined;
+    const cure = health === 'failed' ? remedyForFault(board) : undefined;
     if (cure === undefined) {
       yield finding('error', 'peer-unreachable', text, offlineRemedy(site, sid, host === ownHost));
     } else {

@@ -2,7 +2,7 @@
 
 import { boardCommand, run, settingRemedy } from '../../../common/config/remedies.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
-import { remedyForReason } from '../../../common/signals/fault-remedies.ts';
+import { remedyForFault } from '../../../common/signals/fault-remedies.ts';
 import { formatBytes } from '../../../common/signals/flash-wear.ts';
 import { explainVolatileStorage } from '../../../core/boards/board-format.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
@@ -66,7 +66,7 @@ function* boardProblems(board: Reports['boards'][number], reports: Reports): Fin
   if (role === 'waiting' || hasFault) {
     const state = role === 'waiting' ? 'not voting' : 'degraded';
     const text = `server ${sid} is ${state}: ${board.reason}`;
-    const cure = remedyForReason(board.reason) ?? 'fix the fault';
+    const cure = remedyForFault(board) ?? 'fix the fault';
     // Also for doctor's own server, so that its local sensor and disk tests rank higher.
     yield finding('error', 'peer-board', text, new Remedy(cure, readings));
   }

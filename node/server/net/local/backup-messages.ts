@@ -1,4 +1,6 @@
 /** Messages between a server and `picket backup` on the local link. */
+import * as v from 'valibot';
+import { decode, object } from '../../../common/formats/schema.ts';
 import type { Fields } from './local-link.ts';
 
 /** The data size of one `backupPiece`. The whole message must fit the link's size limit. */
@@ -15,19 +17,19 @@ export interface BackupRequest {
  * The server answers `backup` immediately, with `backupAccepted` or `backupFailed`. If it accepts,
  * it then sends the file's size and its contents in chunks. Every failure can be retried.
  */
-export type BackupReply =
-  | { readonly type: 'backupAccepted' | 'backupRecorded' }
-  | { readonly type: 'backupFailed'; readonly reason: string }
-  | { readonly type: 'backupSize'; readonly bytes: number }
-  | { readonly type: 'backupPiece'; readonly data: Uint8Array };
+export type BackupReply = v.InferOutput<typeof REPLY>;
+
+const REPLY = v.variant('type', [
+  object({ type: v.picklist(['backupAccepted', 'backupRecorded']) }),
+  object({ type: v.literal('backupFailed'), reason: v.string() }),
+  object({ type: v.literal('backupSize'), bytes: v.number() }),
+  object({
+    type: v.literal('backupPiece'),
+    data: v.instance<typeof Uint8Array<ArrayBufferLike>>(Uint8Array),
+  }),
+]);
 
 /** Null for any other message. */
 export function decodeBackupReply(fields: Fields): BackupReply | null {
-  const [type, reason, bytes, data] = ['type', 'reason', 'bytes', 'data'].map((it) =>
-    fields.get(it),
-  );
-  if (type === 'backupAccepted' || type === 'backupRecorded') return { type };
-  if (type === 'backupFailed' && typeof reason === 'string') return { type, reason };
-  if (type === 'backupSize' && typeof bytes === 'number') return { type, bytes };
-  return type === 'backupPiece' && data instanceof Uint8Array ? { type, data } : null;
+  return decode(REPLY, Object.fromEntries(fields));
 }

@@ -224,6 +224,7 @@ export class BoardMonitor {
     boards.setLocalState({
       health: isDegraded ? 'degraded' : 'sound',
       reason: [fault?.reason ?? '', ...(denial ? [denial] : [])].join('; '),
+      faultSignal: fault?.signal,
       sinceMs: fault?.sinceMs ?? null,
       celsius: celsiusOf(state),
       asksToGo: this.requestsHalt,

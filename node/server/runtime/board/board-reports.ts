@@ -107,11 +107,12 @@ export class BoardReports {
   }
 
   /** Sends the final report, with the reason for halting. */
-  reportHalt(reason: string): void {
+  reportHalt(reason: string, faultSignal: LocalBoardState['faultSignal']): void {
     const health = 'failed';
     this.setLocalState({
       health,
       reason,
+      faultSignal,
       sinceMs: this.known.nowMs,
       celsius: null,
       asksToGo: false,
@@ -226,8 +227,11 @@ export class BoardReports {
   private handleDyingGasp(sid: number, boot: string, reason: string): void {
     const known = this.known.received.get(sid)?.report.boot;
     if (known !== undefined && known !== boot) return;
+    // A gasp names no signal, but the final report may have arrived first.
+    const reported = this.known.haltNotices.get(sid);
     this.known.haltNotices.set(sid, {
       reason,
+      faultSignal: reported?.reason === reason ? reported.faultSignal : undefined,
       atMs: this.known.nowMs,
       link: this.known.linkOf(sid),
     });

@@ -87,6 +87,7 @@ export class BoardSummaries {
       role: this.known.lookingRole(sid) ?? 'offline',
       health: entry === undefined ? null : 'failed',
       reason: entry?.reason ?? '',
+      ...(entry?.faultSignal && { faultSignal: entry.faultSignal }),
       forMs: lastOnlineMs === undefined ? null : atMs - lastOnlineMs,
       celsius: null,
       card: null,

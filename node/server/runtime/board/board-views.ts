@@ -145,7 +145,9 @@ export class BoardViews {
           rejoinMonotonicMs === null
             ? null
             : Math.round(clock.wallMs() + rejoinMonotonicMs - this.known.nowMs);
-        return { ...localView, role: 'waiting', health: 'failed', reason, sinceMs, rejoinsAtMs };
+        const { faultSignal: _, ...rest } = localView;
+        const fault = { reason, ...pickBoardDetails({ faultSignal: rejoinWait.signal }) };
+        return { ...rest, role: 'waiting', health: 'failed', ...fault, sinceMs, rejoinsAtMs };
       }
       const sinceMs = health === 'sound' ? null : toWallClock(forMs);
       return { ...localView, role: this.ownRole, health, reason, sinceMs };

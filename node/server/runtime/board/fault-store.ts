@@ -9,28 +9,31 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { parseFields } from '../../../common/formats/json.ts';
+import * as v from 'valibot';
+import { tryParseJson } from '../../../common/formats/json.ts';
 import { attempt, readOrEmpty } from '../../../common/formats/optional-files.ts';
-import { SIGNALS, type SignalName } from '../../../common/signals/signal.ts';
+import { decode, object, optional, orNull } from '../../../common/formats/schema.ts';
+import { SIGNALS } from '../../../common/signals/signal.ts';
 
-/** `power` is a SIGPWR, and `card` is a failed write or flush. */
-export type FaultCause = SignalName | 'power' | 'card';
+export type FaultCause = Fault['cause'];
+export type Fault = v.InferOutput<typeof FAULT>;
 
-export interface Fault {
-  readonly cause: FaultCause;
-  readonly reason: string;
+const FAULT = object({
+  /** `power` is a SIGPWR, and `card` is a failed write or flush. */
+  cause: v.picklist([...SIGNALS, 'power', 'card']),
+  reason: v.string(),
   /**
    * A critical reading (`BoardState.critical`) caused the halt. That reading can block a rejoin for
    * up to READING_EXPIRES_MS.
    */
-  readonly isCritical?: boolean;
+  isCritical: optional(v.boolean()),
   /** When the server halted, in seconds since boot. */
-  readonly atSeconds: number;
+  atSeconds: v.number(),
   /** The number of consecutive halts, starting at 1. The name is part of the file format. */
-  readonly times: number;
+  times: v.number(),
   /** When the server rejoined, in seconds since boot; null if it has not. */
-  readonly returnedAtSeconds: number | null;
-}
+  returnedAtSeconds: orNull(v.number()),
+});
 
 /** Stores the last fault between two incarnations of a server. */
 export interface FaultStore {
@@ -186,7 +189,7 @@ function listRecordFiles(directory: string): string[] {
 
 /** Returns null if there is no valid record. */
 function readRecord(file: string): Fault | null {
-  const fault = parseFault(readOrEmpty(file));
+  const fault = decode(FAULT, tryParseJson(readOrEmpty(file)));
   // A container may keep its /run across a reboot: a time in the future is from an earlier boot.
   return fault !== null && fault.atSeconds <= os.uptime() ? fault : null;
 }
@@ -194,23 +197,4 @@ function readRecord(file: string): Fault | null {
 function isInMemory(directory: string): boolean {
   const { type } = fs.statfsSync(directory);
   return type === TMPFS_MAGIC || type === RAMFS_MAGIC;
-}
-
-/** Returns null if the file is not a fault record. */
-function parseFault(text: string): Fault | null {
-  const { cause, reason, isCritical, atSeconds, times, returnedAtSeconds } = parseFields(text);
-  if (typeof cause !== 'string' || !isCause(cause) || typeof reason !== 'string') return null;
-  if (typeof atSeconds !== 'number' || typeof times !== 'number') return null;
-  return {
-    cause,
-    reason,
-    ...(isCritical === true ? { isCritical: true } : {}),
-    atSeconds,
-    times,
-    returnedAtSeconds: typeof returnedAtSeconds === 'number' ? returnedAtSeconds : null,
-  };
-}
-
-function isCause(text: string): text is FaultCause {
-  return text === 'power' || text === 'card' || SIGNALS.some((signal) => signal === text);
 }

@@ -28,6 +28,7 @@ interface ReceivedReport {
 
 interface HaltNotice {
   readonly reason: string;
+  readonly faultSignal?: string | undefined;
   readonly atMs: number;
   /** As leader: the id of the connection to that server when the notice was recorded. */
   readonly link: number | undefined;
@@ -123,19 +124,26 @@ export class KnownBoards {
   }
 
   /** Records why a board failed, so that the reason can be shown after the board goes offline. */
-  recordHalt(sid: number, { health, reason }: Pick<BoardSummary, 'health' | 'reason'>): void {
+  recordHalt(
+    sid: number,
+    { health, reason, faultSignal }: Pick<BoardSummary, 'health' | 'reason' | 'faultSignal'>,
+  ): void {
+    const notice = this.haltNotices.get(sid);
     if (health !== 'failed') this.haltNotices.delete(sid);
-    else if (!this.haltNotices.has(sid)) {
-      this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: this.linkOf(sid) });
+    else if (notice === undefined) {
+      this.haltNotices.set(sid, { reason, faultSignal, atMs: this.nowMs, link: this.linkOf(sid) });
       this.looking.delete(sid);
+    } else if (faultSignal && notice.reason === reason) {
+      // The dying gasp, which names no signal, has arrived first.
+      this.haltNotices.set(sid, { ...notice, faultSignal });
     }
   }
 
   /** As leader: records an offline board's dying gasp that another server received. */
-  recordRelayedHalt({ sid, reason, agoMs }: BoardHalt): void {
+  recordRelayedHalt({ sid, reason, faultSignal, agoMs }: BoardHalt): void {
     const isOffline = sid !== this.options.config.sid && this.linkOf(sid) === undefined;
     if (!isOffline || this.haltNotices.has(sid)) return;
-    this.haltNotices.set(sid, { reason, atMs: this.nowMs - agoMs, link: undefined });
+    this.haltNotices.set(sid, { reason, faultSignal, atMs: this.nowMs - agoMs, link: undefined });
   }
 
   lookingRole(sid: number): BoardRole | null {

@@ -1,5 +1,6 @@
 /** This board's own health, and the report that it sends. */
 
+import type { SignalName } from '../../../common/signals/signal.ts';
 import { type BoardDetails, pickBoardDetails } from '../../../core/boards/board-details.ts';
 import { VOLATILE_VOTER_REASON } from '../../../core/boards/board-format.ts';
 import {
@@ -22,6 +23,7 @@ export interface LocalBoardState {
   readonly celsius: number | null;
   /** The board requests the leader's permission to halt. Named after the wire field. */
   readonly asksToGo: boolean;
+  readonly faultSignal?: SignalName | undefined;
   readonly sensorProblem?: string;
 }
 
@@ -63,8 +65,8 @@ export class LocalReport {
 
   report(): BoardReport {
     const { boot, lastZxid } = this.options;
-    const ends = Array.from(this.known.haltNotices, ([sid, halt]) => {
-      return { sid, reason: halt.reason, agoMs: Math.max(0, this.known.nowMs - halt.atMs) };
+    const ends = Array.from(this.known.haltNotices, ([sid, { reason, faultSignal = '', atMs }]) => {
+      return { sid, reason, faultSignal, agoMs: Math.max(0, this.known.nowMs - atMs) };
     });
     return {
       ...this.condition(),
@@ -99,6 +101,7 @@ export class LocalReport {
       isDegradedByStorage: this.boardState !== this.localState,
       dataProblem: data?.reason,
       onRestart: data?.onRestart,
+      faultSignal: this.localState.faultSignal,
       sensorProblem: this.localState.sensorProblem,
       catchUp: this.options.zab.describeCatchUp(config.sid),
     });

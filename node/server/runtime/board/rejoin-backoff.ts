@@ -81,6 +81,7 @@ export function pendingHalt(store: FaultStore | undefined, rules: FaultRules): R
 /** Why a server stays out of the ensemble. Times are monotonic. */
 export interface RejoinWait {
   readonly reason: string;
+  readonly signal: SignalName | null;
   readonly sinceMs: number;
   /** When it rejoins if the readings stay the same; null if they prevent rejoining. */
   readonly rejoinsAtMs: number | null;
@@ -118,7 +119,11 @@ export class RejoinBackoff {
     this.options = options;
     this.startedAtMs = options.clock.nowMs();
     if (options.halt !== null)
-      this.setWait(`${WAIT_PREFIX}: ${describePastFault(options.halt.fault)}`, null);
+      this.setWait(
+        `${WAIT_PREFIX}: ${describePastFault(options.halt.fault)}`,
+        signalOf(options.halt.fault.cause),
+        null,
+      );
   }
 
   handlePoll(state: BoardState | null): void {
@@ -128,7 +133,8 @@ export class RejoinBackoff {
     if (critical !== undefined) {
       this.stableSinceMs = null;
       const override = overrideHint(this.options.site, critical.signal);
-      this.setWait(`${WAIT_PREFIX}: ${critical.reason}. If the sensor is wrong, ${override}`, null);
+      const reason = `${WAIT_PREFIX}: ${critical.reason}. If the sensor is wrong, ${override}`;
+      this.setWait(reason, critical.signal, null);
       return this.logReminder();
     }
     if (
@@ -138,7 +144,7 @@ export class RejoinBackoff {
       return;
     if (halt === null) return this.rejoin('no reading is critical', this.wait === null);
     if (halt.store.read() === null) return this.rejoin('its fault was cleared', true);
-    const { reason, recoveredInMs } = this.estimateRecovery(halt.fault, state);
+    const { reason, signal, recoveredInMs } = this.estimateRecovery(halt.fault, state);
     if (recoveredInMs <= 0) return this.rejoin('the board has recovered', true);
     if (othersHaveLeader() === false)
       return this.rejoin('the other servers cannot elect a leader without this one', false);
@@ -146,7 +152,7 @@ export class RejoinBackoff {
       return this.rejoin('the leader is short of voters, and needs a standby', false);
     const remainingMs = timeouts.waitMaxMs - this.sinceHaltMs;
     if (remainingMs <= 0) return this.rejoin('the maximum wait has elapsed', false);
-    this.setWait(reason, clock.nowMs() + Math.min(recoveredInMs, remainingMs));
+    this.setWait(reason, signal, clock.nowMs() + Math.min(recoveredInMs, remainingMs));
     if (othersHaveLeader() === true) this.logReminder();
   }
 
@@ -168,13 +174,14 @@ export class RejoinBackoff {
   private estimateRecovery(
     fault: Fault,
     state: BoardState | null,
-  ): { reason: string; recoveredInMs: number } {
+  ): Pick<RejoinWait, 'reason' | 'signal'> & { recoveredInMs: number } {
     const { clock, timeouts } = this.options;
     const signal = signalOf(fault.cause);
     const reading = signal === null ? undefined : state?.readings.get(signal);
     if (state === null || reading?.state !== 'known') {
       return {
         reason: `${WAIT_PREFIX}: ${describePastFault(fault)}`,
+        signal,
         recoveredInMs: timeouts.noSensorWaitMs - this.sinceHaltMs,
       };
     }
@@ -185,15 +192,19 @@ export class RejoinBackoff {
     const isStable = isMains ? !isLost : findings.length === 0;
     const nowMs = clock.nowMs();
     this.stableSinceMs = isStable ? (this.stableSinceMs ?? nowMs) : null;
-    const ongoing = findings.find((it) => it.endsInMs === undefined);
-    const ongoingReason = isLost ? 'mains power is lost' : ongoing?.reason;
-    if (ongoingReason !== undefined)
-      return { reason: `${WAIT_PREFIX}: ${ongoingReason}`, recoveredInMs: Infinity };
+    const ongoing = isLost
+      ? { signal, reason: 'mains power is lost' }
+      : findings.find((it) => it.endsInMs === undefined);
+    if (ongoing !== undefined) {
+      const reason = `${WAIT_PREFIX}: ${ongoing.reason}`;
+      return { reason, signal: ongoing.signal, recoveredInMs: Infinity };
+    }
     const stableMs = Math.min(timeouts.waitMaxMs, timeouts.stableMs * 2 ** (fault.times - 1));
     const endsInMs = Math.max(0, ...findings.map((it) => it.endsInMs ?? 0));
     const recovered = isMains ? 'mains power is back' : `the signal "${signal}" has recovered`;
     return {
       reason: `${recovered}; waiting to see whether it is stable`,
+      signal,
       recoveredInMs:
         this.stableSinceMs === null
           ? endsInMs + stableMs
@@ -201,11 +212,11 @@ export class RejoinBackoff {
     };
   }
 
-  private setWait(reason: string, atMs: number | null): void {
+  private setWait(reason: string, signal: SignalName | null, atMs: number | null): void {
     const previousMs = this.wait?.rejoinsAtMs ?? null;
     const isSame = previousMs !== null && atMs !== null && Math.abs(atMs - previousMs) < JITTER_MS;
     const sinceMs = this.wait?.sinceMs ?? this.options.clock.nowMs() - this.sinceHaltMs;
-    this.wait = { reason, sinceMs, rejoinsAtMs: isSame ? previousMs : atMs };
+    this.wait = { reason, signal, sinceMs, rejoinsAtMs: isSame ? previousMs : atMs };
   }
 
   private logReminder(): void {
@@ -235,7 +246,7 @@ export class RejoinBackoff {
 }
 
 /** Returns the signal that shows whether the cause has cleared, or null if there is none. */
-function signalOf(cause: FaultCause): SignalName | null {
+export function signalOf(cause: FaultCause): SignalName | null {
   if (cause === 'card') return null;
   return cause === 'power' || cause === 'battery' ? 'mains' : cause;
 }

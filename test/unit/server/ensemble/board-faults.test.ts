@@ -5,7 +5,7 @@ import { parseUpsStatus } from '../../../../firmware-host/host/sensors/ups-readi
 import { parseBoardModel } from '../../../../node/common/signals/board-model.ts';
 import {
   FAULT_REMEDIES,
-  remedyForReason,
+  remedyForFault,
   UPS_REMEDY,
 } from '../../../../node/common/signals/fault-remedies.ts';
 import { DEFAULT_FAULT_RULES } from '../../../../node/common/signals/fault-rules.ts';
@@ -39,6 +39,13 @@ test('so does one that waits to rejoin, or is degraded', () => {
   assert.match(findingFor({ health: 'degraded', reason: HOT }).remedy, /^improve the/);
 });
 
+test('the reported signal selects the remedy, unless this version does not know it', () => {
+  const remedyOf = (faultSignal: string) =>
+    findingFor({ health: 'degraded', reason: HOT, faultSignal }).remedy;
+  assert.match(remedyOf('link'), /^check the cable/);
+  assert.match(remedyOf('humidity'), /^improve the cooling/);
+});
+
 test('neither its lack of a leader nor its paused bridge gets a remedy of its own', () => {
   const waiting = board(3, { role: 'waiting', health: 'failed', reason: HOT });
   const boards = [board(1), board(2, { role: 'leading' }), waiting];
@@ -64,8 +71,8 @@ test('every reason of the fault policy leads to the remedy for its signal', () =
     if (row.action === 'observe') continue;
     const remedy = FAULT_REMEDIES[row.signal] ?? assert.fail(`no remedy for ${row.signal}`);
     for (const format of [row.formatReason, row.formatRecovered, row.stallReason])
-      if (format) assert.equal(remedyForReason(format('1')), remedy, format('1'));
+      if (format) assert.equal(remedyForFault({ reason: format('1') }), remedy, format('1'));
   }
   for (const status of ['OB LB', 'FSD'])
-    assert.equal(remedyForReason(parseUpsStatus(status).alarmReason ?? ''), UPS_REMEDY);
+    assert.equal(remedyForFault({ reason: parseUpsStatus(status).alarmReason ?? '' }), UPS_REMEDY);
 });
