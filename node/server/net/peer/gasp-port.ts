@@ -123,9 +123,9 @@ export class GaspPort {
   }
 
   /**
-   * Warns about a rejected datagram unless it is a copy of an accepted gasp. A 0.8.0 peer also signs
-   * copies with its second key and its untrimmed key, which may fail verification here, before or
-   * after a valid copy arrives.
+   * Warns about a rejected datagram unless it is a copy of an accepted gasp. A 0.8.0 peer also
+   * signs copies with its second key and its untrimmed key, which may fail verification here,
+   * before or after a valid copy arrives.
    */
   private warnUnlessCopy(from: string, atMs: number): void {
     for (const accepted of this.accepted.values()) {
