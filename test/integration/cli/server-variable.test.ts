@@ -1,4 +1,4 @@
-/** A command that ignores PICKET_SERVER keeps its target, and says so if they differ. */
+/** Commands about an ensemble use PICKET_SERVER. The others say so if their target differs. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -31,7 +31,22 @@ test('the warning needs other servers, or a chroot', async (t) => {
   assert.equal(await warningsFor('a.test', { server: 'b.test:2181' }), '');
 });
 
-test('cli and status print it first, on standard error', async () => {
+test('cli, status and bench use the variable, unless --server is given', async () => {
+  const env = { ...process.env, PICKET_SERVER: '127.0.0.1:2' };
+  for (const [command = '', ...args] of [
+    ['status'],
+    ['cli', '-timeout', '50', 'ls', '/'],
+    ['bench'],
+  ]) {
+    const { output } = await runPicket([command, ...args], { env });
+    assert.match(output, /127\.0\.0\.1:2\b/, command);
+    assert.doesNotMatch(output, WARNING);
+  }
+  const { output } = await runPicket(['status', '--server', '127.0.0.1:1'], { env });
+  assert.doesNotMatch(output, /127\.0\.0\.1:2\b/);
+});
+
+test('--config outranks the variable, and the warning comes first, on standard error', async () => {
   const file = path.join(tempDir(), 'zoo.cfg');
   fs.writeFileSync(file, 'clientPort=1\nclientPortAddress=127.0.0.1\n');
   const env = { ...process.env, PICKET_SERVER: '127.0.0.1:2' };

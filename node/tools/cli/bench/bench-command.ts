@@ -12,6 +12,7 @@ import { CommandError } from '../../management/command/command-error.ts';
 import { picketInvocation } from '../../management/command/invocation.ts';
 import { notify, runCommand } from '../../management/command/report.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { withServerVariable } from '../../management/connection/server-variable.ts';
 import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import { queryRefusalReason } from '../refusal-reason.ts';
 import {
@@ -48,7 +49,9 @@ export function runBench(names: readonly string[], options: BenchOptions): Promi
       const known = Object.keys(WORKLOADS).join(', ');
       throw new CommandError(`unknown workload '${unknownName}'; choose from ${known}`);
     }
-    const target = await resolveCommandTarget('bench', options, { opensSession: true });
+    const target = await resolveCommandTarget('bench', withServerVariable(options), {
+      opensSession: true,
+    });
     const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
     const controller = new AbortController();
     const stop = (): void => controller.abort();

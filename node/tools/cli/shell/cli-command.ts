@@ -9,6 +9,7 @@ import { Readable } from 'node:stream';
 import { decodeFile, isUtf16, TextFileError } from '../../../common/config/text-file.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import { withServerVariable } from '../../management/connection/server-variable.ts';
 import { resolveTarget } from '../../management/connection/target.ts';
 import type { CliOutput } from './command.ts';
 import { runInteractive, TerminalOutput } from './interactive.ts';
@@ -59,7 +60,7 @@ async function openShell(options: CliOptions, output: CliOutput): Promise<Shell 
   try {
     const warn = (line: string): void => output.err(line);
     const context = { warn, opensSession: true, usesJavaFlags: true };
-    const { server, dial } = await resolveTarget(options, context);
+    const { server, dial } = await resolveTarget(withServerVariable(options), context);
     output.out(`Connecting to ${server}`);
     return new Shell({ ...options, server, dial }, output);
   } catch (error) {

@@ -15,6 +15,7 @@ import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { runCommand } from '../../management/command/report.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
+import { withServerVariable } from '../../management/connection/server-variable.ts';
 import { resolveCommandTarget } from '../../management/connection/target.ts';
 import { srvrStatusLines, statusLines } from './status-text.ts';
 
@@ -34,7 +35,9 @@ const EXIT_CODES: Readonly<Record<EnsembleStatus['state'], ExitCode>> = {
 
 export function runStatus({ json, facts, ...options }: StatusOptions): Promise<number> {
   return runCommand('status', async () => {
-    const target = await resolveCommandTarget('status', options, { opensSession: false });
+    const target = await resolveCommandTarget('status', withServerVariable(options), {
+      opensSession: false,
+    });
     const { hosts } = target;
     if (options.history === true) {
       const { runHistory } = await import('./history-command.ts');

@@ -1,11 +1,19 @@
 /**
- * Only some commands read PICKET_SERVER. The others keep their default target, on which scripts
- * rely, and warn if the variable suggests that the user means other servers.
+ * PICKET_SERVER names an ensemble, so commands about one server or board do not use it. They warn
+ * if the variable suggests that the user means other servers.
  */
 import process from 'node:process';
 import { type HostPort, parseConnectString } from '../../../client/session/connect-string.ts';
 import { localNames } from '../../../common/config/local-names.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
+import type { ConnectionOptions } from './connection-options.ts';
+
+/** For a command about an ensemble. Options on the command line outrank the variable. */
+export function withServerVariable(options: ConnectionOptions): ConnectionOptions {
+  const { PICKET_SERVER: variable = '' } = process.env;
+  const isGiven = (options.server ?? options.config) !== undefined;
+  return isGiven || variable.trim() === '' ? options : { ...options, server: variable };
+}
 
 /** Returns the warning for a command that connects to `server` because it was given no --server. */
 export function explainIgnoredVariable(server: string, usesPaths: boolean): string | undefined {
