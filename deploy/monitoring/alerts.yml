@@ -3,7 +3,7 @@
 groups:
   - name: picket
     rules:
-      # During a migration or an upgrade, the leader may report only leader_uptime.
+      # During a migration, a ZooKeeper leader reports only leader_uptime.
       - alert: PicketNoLeader
         expr: |
           count by (job) (up{job=~"picket.*"})

@@ -3,8 +3,10 @@
  * earlier release is upgraded with all servers stopped.
  */
 import assert from 'node:assert/strict';
+import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { CreateMode } from '../../../node/core/request/requests.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import type { RunRecord } from '../../../node/tools/lab/record.ts';
 import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
@@ -16,8 +18,8 @@ import {
 } from '../../helpers/apache/released.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
-import { writeTo } from '../../helpers/commands/recover-command.ts';
-import { MAIN, startPicket } from '../../helpers/commands/run-picket.ts';
+import { assertExit, writeTo } from '../../helpers/commands/recover-command.ts';
+import { MAIN, runPicket, startPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
@@ -200,6 +202,10 @@ test(`servers of ${earlier.version} are all stopped, and start again with their 
   await awaitEqualZxids(ensemble);
   const tree = await assertEqualTrees(ensemble);
   const id = await awaitEnsembleId(ensemble, 1);
+
+  const configFile = path.join(ensemble.server(1).dir, 'zoo.cfg');
+  const restart = await runPicket(['restart', '--config', configFile, '--wait', '5s']);
+  assertExit(restart, ExitCode.invalidInvocation, /it runs Picket 0\.3\.0.* stop all servers/);
 
   await Promise.all(SIDS.map((sid) => ensemble.kill(sid, 'SIGTERM')));
   main.clear();

@@ -4,12 +4,13 @@ import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { helpCommand } from '../../../common/formats/command-text.ts';
 import { isServingRole } from '../../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../../core/boards/cluster-tls.ts';
+import { softwareOf } from '../../../server/ensemble/query-server.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { LocalBoard } from '../../management/board/local-board.ts';
 import { outputOf } from '../../management/board/local-server.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
-import { queryOwnServer } from '../../management/members/ensemble-state.ts';
+import { queryOwnPort, queryOwnServer } from '../../management/members/ensemble-state.ts';
 import { packageVersion } from '../../management/package-files.ts';
 import { checkConfig } from '../check/check-command.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
@@ -23,6 +24,9 @@ const HARMFUL_CODES: readonly string[] = [
   'port-in-use',
   'key-changed',
 ];
+
+/** The oldest release that can run in one ensemble with this one. */
+const OLDEST_PEER = 'Picket 0.8.0';
 
 /** Throws CommandError. `acceptsRisk` turns the findings that are not certain into warnings. */
 export async function checkRestart(board: LocalBoard, acceptsRisk: boolean): Promise<void> {
@@ -39,13 +43,24 @@ export async function checkRestart(board: LocalBoard, acceptsRisk: boolean): Pro
     ...[...accessFindings({ ...board.server, config })]
       .filter(({ severity }) => severity === 'error')
       .map(({ text, remedy }) => `${text}; ${remedy}`),
+    ...(await findVersionConflict(board)),
     ...(await findStageConflict(board, config)),
   ];
   if (risks.length > 0 && !acceptsRisk) throw refusal(risks, 'To restart anyway, add --force');
   for (const risk of risks) warn(risk);
 }
 
-/** All releases work together, but only adjacent stages of cluster TLS do. */
+async function findVersionConflict(board: LocalBoard): Promise<string[]> {
+  const running = softwareOf(await queryOwnPort(board).catch(() => undefined));
+  if (!running?.startsWith('Picket')) return [];
+  if (running.localeCompare(OLDEST_PEER, 'en', { numeric: true }) >= 0) return [];
+  return [
+    `it runs ${running}, and this version needs peers with ${OLDEST_PEER} or later; stop all ` +
+      `servers, then start them: see ${helpCommand('operate/upgrading#from-a-release-before-080')}`,
+  ];
+}
+
+/** Only adjacent stages of cluster TLS work together. */
 async function findStageConflict(board: LocalBoard, config: PeerConfig): Promise<string[]> {
   const { boards = [] } = (await queryOwnServer(board).catch(() => undefined)) ?? {};
   const own = CLUSTER_TLS_STAGES.indexOf(config.clusterTls);

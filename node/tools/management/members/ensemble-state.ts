@@ -11,7 +11,7 @@ import { clientAddressOf } from '../../../core/zab/membership/client-address.ts'
 import { sidsWithRole } from '../../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import type { BrdsResponse } from '../../../server/admin/words/boards.ts';
-import { queryServer } from '../../../server/ensemble/query-server.ts';
+import { queryServer, type StatusResponse } from '../../../server/ensemble/query-server.ts';
 import { reportedDomains } from '../../../server/ensemble/reported-members.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { LocalBoard } from '../board/local-board.ts';
@@ -38,16 +38,21 @@ export async function accessEnsemble(
 }
 
 /** Undefined if this board's server does not respond. */
-export async function queryOwnServer({
+export async function queryOwnServer(board: LocalBoard): Promise<BrdsResponse | undefined> {
+  const response = await queryOwnPort(board);
+  const isOwn = response?.kind === 'boards' && response.boards.askedSid === board.config.sid;
+  return isOwn ? response.boards : undefined;
+}
+
+/** Queries whatever listens on this board's client port. */
+export async function queryOwnPort({
   config,
   command,
-}: LocalBoard): Promise<BrdsResponse | undefined> {
+}: LocalBoard): Promise<StatusResponse | undefined> {
   const context = { opensSession: false, board: boardAccessOf(config) };
   const target = await resolveCommandTarget(command, {}, context);
   const [endpoint] = withReserve(target, config.dataDir, target.hosts[0]).hosts;
-  const response = endpoint && (await queryServer(endpoint));
-  const isOwn = response?.kind === 'boards' && response.boards.askedSid === config.sid;
-  return isOwn ? response.boards : undefined;
+  return endpoint && (await queryServer(endpoint));
 }
 
 /** Waits until this board's server serves, and has all data that a vote needs. */

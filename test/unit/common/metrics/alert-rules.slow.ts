@@ -66,7 +66,7 @@ const BY_MINUTE: readonly Case[] = [
     { 5: ['NoLeader', 'ServerAbsent 1', 'ServerAbsent 2', 'ServerAbsent 3'] },
   ],
   ['a split brain', { 'split_brain 2': 1 }, { 0: [], 1: ['SplitBrain 2'] }],
-  ['an older version', { ...onAll('has_leader', '_'), 'leader_uptime 1': 9 }, { 30: [] }],
+  ['a ZooKeeper leader', { ...onAll('has_leader', '_'), 'leader_uptime 1': 9 }, { 30: [] }],
   [
     'a dead board',
     { ...ONE_MISSING, 'up 3': 0, 'has_leader 3': '_' },
