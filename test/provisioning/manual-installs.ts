@@ -2,14 +2,16 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import process from 'node:process';
-import { buildReleased, RELEASES, type Release } from '../helpers/apache/released.ts';
+import { buildReleased, LAST_RELEASE } from '../helpers/apache/released.ts';
 import { type Block, boardsOf, patternOf } from '../helpers/repository/pages.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import type { Board } from './rig/board.ts';
 import type { Rig } from './rig/rig.ts';
 import type { Site } from './site.ts';
 
+const CHECKOUT = '/opt/picket';
 export const CHECKOUT_CONFIG = '/home/pi/zoo.cfg';
+export const CHECKOUT_SCRIPT = `sudo -u pi ${CHECKOUT}/deploy/bin/zkServer.sh`;
 
 /** Runs the manual's commands as the user pi, and compares their output with the manual. */
 export async function runBlocks(rig: Rig, blocks: readonly Block[]): Promise<void> {
@@ -26,26 +28,22 @@ export async function runBlocks(rig: Rig, blocks: readonly Block[]): Promise<voi
   }
 }
 
-export function checkoutScript({ version }: Release): string {
-  return `sudo -u pi /opt/picket-${version}/deploy/bin/zkServer.sh`;
-}
-
-/** The bind mounts that boards need to run the released versions. */
-export function checkoutBinds(): string[] {
+/** The bind mounts that boards need to run a checkout of a release. */
+export function checkoutBinds(release = LAST_RELEASE): string[] {
   return [
-    ...RELEASES.map((it) => `${buildReleased(it).directory}:/opt/picket-${it.version}`),
+    `${buildReleased(release).directory}:${CHECKOUT}`,
     path.join(REPO_DIR, 'node_modules'),
     `${process.execPath}:/usr/local/bin/node`,
   ];
 }
 
 /** Odd boards keep their data in the user's home, even boards in a dedicated directory. */
-export async function startCheckouts(site: Site, release: Release): Promise<void> {
+export async function startCheckouts(site: Site): Promise<void> {
   const start = (board: Board): Promise<string> => {
     const dataDir = board.number % 2 === 1 ? '/home/pi/data' : '/srv/znodes';
     return board.sh(`install -d -o pi ${dataDir}; echo ${board.number} >${dataDir}/myid
       echo '${buildConfig(site, dataDir)}' >${CHECKOUT_CONFIG}; sync -f /
-      ${checkoutScript(release)} start ${CHECKOUT_CONFIG}`);
+      ${CHECKOUT_SCRIPT} start ${CHECKOUT_CONFIG}`);
   };
   await Promise.all(site.rig.boards.map(start));
   await site.leader();

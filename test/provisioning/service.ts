@@ -1,6 +1,5 @@
 /** Queries systemd on a virtual board about Picket's services. */
 import assert from 'node:assert/strict';
-import { RELEASES } from '../helpers/apache/released.ts';
 import { until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
 
@@ -9,10 +8,6 @@ const TIMEOUT_MS = 40_000;
 const POLL_MS = 250;
 
 const AGENTS = { loop: /^active\n.*\/sensor-loop\.sh/, full: /^active\n.*\/node .* host --watch / };
-
-/** The last release without the sensor loop. */
-export const LAST_WITHOUT_LOOP =
-  RELEASES.find(({ version }) => version === '0.7.0') ?? assert.fail('0.7.0 is not listed');
 
 /** Asserts what picket-host runs, after a restart that is already under way. */
 export async function assertAgent(

@@ -16,20 +16,20 @@ import type { Play, PlayResult } from './rig/play.ts';
 import { Rig, type RigOptions } from './rig/rig.ts';
 
 export const WAIT_MS = 120_000;
-/** A pre-release of this version, so that a new ensemble gets cluster TLS. */
+/** A pre-release of this version, because the playbooks refuse much lower ones. */
 export const LOWER_VERSION = `${packageVersion()}~rc1`;
 /** Matches the task in which a playbook takes down a board. */
 const TAKE_DOWN_TASK = /^TASK .* : (?:Stop, .* of|Reboot|Switch back to ZooKeeper on) board(\d)\]/;
 
 export class Site {
   readonly rig: Rig;
+  readonly inventory: string;
   /** The boards that the last playbook took down, in order. */
   takenDown: Board[] = [];
   /** If set, `withClient` and the load connect to the TLS port. */
   clientTls: ZooKeeperClientOptions['tls'];
   /** If set, `withClient` logs in. */
   clientLogin: ZooKeeperClientOptions['sasl'];
-  private readonly inventory: string;
 
   private constructor(rig: Rig) {
     this.rig = rig;
@@ -101,11 +101,12 @@ export class Site {
     return result;
   }
 
-  /** Asserts that the playbook fails with this message without taking down a board. */
-  async assertRefused(message: RegExp, playbook: string, ...args: string[]): Promise<void> {
+  /** Resolves to the output of a playbook that must fail without taking down a board. */
+  async assertRefused(message: RegExp, playbook: string, ...args: string[]): Promise<string> {
     const { code, output } = await this.startPlay(playbook, args).done;
     assert.ok(code !== 0 && message.test(output), `${message} in ${output}`);
     assert.deepEqual(this.takenDown, []);
+    return output;
   }
 
   /** Kills a playbook as soon as a task that matches `isTarget` completes on one board. */

@@ -194,7 +194,6 @@ def _ask_server(server, seconds):
 
 
 def _lacks_vote(server, seconds):
-    """Version 0.1.0 does not report it."""
     try:
         text = ask(server.host, server.port, 'brds', Deadline(seconds), server.tls)
         return json.loads(text)['hasVote'] is False
@@ -239,7 +238,7 @@ def _quoted(text):
 
 
 def _ask_leader(ensemble, seconds):
-    """Picket answers `brds` since 0.2.0, and all others `mntr` where it is allowed."""
+    """Picket answers `brds`, and ZooKeeper `mntr` where it is allowed."""
     leader = next((each for each in ensemble.servers if each.id == ensemble.leader), None)
     if leader is None:
         return Leader()

@@ -9,13 +9,10 @@ from . import board_plan
 from .cluster import Cluster
 from .inventory import is_loopback, one_line
 from .mqtt_settings import CATCH_UP, DEFAULTS, TOPIC
-from .packages import order_of
 from .protection import settings_of
-from .protection_guards import version_after
 from .refusal import Objection, Refusal
 from .variables import FOR_ALL_BROKERS, Hosts
 
-FIRST_VERSION = '0.4.0'
 URL, FAST_FAILOVER = 'picket.mqtt.url', 'picket.mqtt.fastFailover'
 
 
@@ -95,16 +92,7 @@ def add_to(plan: dict[str, Any], cluster: Cluster, has_failover: bool) -> None:
     for board in (each for each in cluster.seen if each.name in plan['boards']):
         part = plan['boards'][board.name]
         settings, outside = dict(part['settings']), board_plan.outside_block(cluster, board)
-        version = version_after(board, part['package'])
-        if version and order_of(version) < order_of(f'{FIRST_VERSION}~'):
-            if settings.pop(CATCH_UP, None) == 'true':
-                raise Refusal(f'Picket {version} on {board} does not serve catch-up requests: '
-                              f'upgrade to {FIRST_VERSION} or later, or remove '
-                              'picket_mqtt_catch_up.')
-            if has_failover:
-                plan['warnings'].append(f'Picket {version} on {board} is slow to follow the '
-                                        f'floating address: upgrade to {FIRST_VERSION} or later.')
-        elif URL in settings or URL in outside:
+        if URL in settings or URL in outside:
             for key, is_on in ((FAST_FAILOVER, has_failover), (CATCH_UP, catches_up)):
                 if is_on and key not in outside:
                     settings.setdefault(key, 'true')

@@ -8,6 +8,7 @@ from ..module_utils.peer import credentials, places
 from .cluster import Cluster, members_text, voters_of
 from .inventory import is_address, is_loopback
 from .mqtt_settings import LOGIN_FILE, WRITABLE
+from .packages import FIRST_VERSION, is_unsupported
 from .refusal import Objection, Refusal
 
 # A peer would not find its data, or clients their server, if one of these changed.
@@ -31,6 +32,32 @@ def same_ensemble(cluster: Cluster, name: str) -> None:
                 f'{board} belongs to the ensemble {board.found["ensemble"]}, but picket_name is '
                 f'{name}: correct picket_name, or the address of the board.'
             )
+
+
+def supported_releases(cluster: Cluster, goal: str) -> None:
+    """A server of an earlier release must never run beside a current one.
+
+    Stopped ones may be upgraded even while current ones run, so an interrupted run can be repeated.
+    """
+    running, installed = [], []
+    for board in cluster.veterans:
+        found = board.found
+        if found['former'] == 'apache' and found['stage'] != 'replaced':
+            # ZooKeeper does not use the package, and a migration replaces it.
+            continue
+        # Installing a package does not restart the server.
+        reported = re.findall(r'-picket-([^,\s]+)', found['server_version'] or '')
+        if any(map(is_unsupported, [found['version'], *reported])):
+            installed.append(board)
+            running += [board] if found['is_running'] else []
+    if boards := running if goal == 'upgrade' else installed:
+        raise Refusal(
+            f'Picket on {listed(boards)} is older than {FIRST_VERSION}, so nothing was changed. '
+            'Upgrading it needs downtime. Stop all servers, with: ansible -K -i INVENTORY picket '
+            "-b -a 'systemctl stop picket'. Then run picket.cluster.upgrade, which installs the "
+            'package and starts them. For a lost board, or servers from a clone or npm, see picket '
+            'help reference/ansible#upgrading-from-before-080.'
+        )
 
 
 def boards_fit(cluster: Cluster) -> None:

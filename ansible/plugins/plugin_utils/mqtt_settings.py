@@ -3,7 +3,6 @@ import re
 from typing import Callable, Mapping
 
 from ..module_utils import mqtt_topic
-from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places
 from ..module_utils.znode_path import BadPath, check_path
 from .refusal import Refusal
@@ -84,10 +83,6 @@ KEYS: Mapping[str, tuple[str, Callable[[str], str]]] = {
     'picket_mqtt_home_assistant_prefix': (DISCOVERY_PREFIX, _prefix),
 }
 _PER_BOARD = ('picket_mqtt_replay_bytes',)
-# By the first version that has them.
-FEATURES = {'0.3.0': ('picket_mqtt_include', 'picket_mqtt_exclude', 'picket_mqtt_values',
-                      'picket_mqtt_writable', 'picket_mqtt_home_assistant'),
-            '0.7.0': ('picket_mqtt_locks',)}
 
 
 def settings_of(name: str, text: Variables, given: Mapping[str, str]) -> dict[str, str]:
@@ -114,15 +109,6 @@ def refuse_differences(boards: Mapping[str, Variables]) -> None:
         if len(names) > 1 and variable not in _PER_BOARD:
             first, second, *_ = sorted(names.values())
             raise Refusal(f'{variable} differs between {first} and {second}: set it once, for all.')
-
-
-def refuse_old_version(name: str, settings: Mapping[str, str], version: str, first: str) -> None:
-    """An older server would publish excluded znodes, and leave values and devices outdated."""
-    used = [it for it in FEATURES[first] if settings.get(KEYS[it][0], '') not in ('', 'false')]
-    if used:
-        raise Refusal(f'Picket {version} on {name} ignores {listed(used)}: upgrade to '
-                      f'{first} or later. To stay on {version} or roll back '
-                      'to it, first remove each setting and run picket.cluster.site.')
 
 
 def refuse_mismatch(name: str, settings: Mapping[str, str], broker: Mapping[str, str]) -> None:

@@ -7,6 +7,8 @@ from ..module_utils.ensemble_text import listed
 from .inventory import Board
 from .refusal import Refusal
 
+FIRST_VERSION = '0.8.0'
+
 
 def package_for(board: Board, directory: str, version: Optional[str], is_upgrade: bool,
                 in_use: Optional[str]) -> Optional[str]:
@@ -16,16 +18,23 @@ def package_for(board: Board, directory: str, version: Optional[str], is_upgrade
     that is `in_use` on the others, if that is still there.
     """
     installed, architecture = board.found['version'], board.found['architecture']
+    if is_unsupported(installed):
+        installed = None
     if installed is not None and (not is_upgrade or installed == version):
         return None
+    if is_unsupported(version):
+        raise Refusal(f'picket_version is {version}, but the playbooks install only '
+                      f'{FIRST_VERSION} or later: change or remove the variable.')
     names = os.listdir(directory) if os.path.isdir(directory) else []
     pattern = rf'picket_([^_]+)_{re.escape(architecture)}\.deb'
-    files = {found[1]: name for name in names if (found := re.fullmatch(pattern, name))}
+    files = {found[1]: name for name in names
+             if (found := re.fullmatch(pattern, name)) and not is_unsupported(found[1])}
     if not files or version not in (None, *files):
         there = f' Available: {listed(sorted(files, key=order_of))}.' if files else ''
+        floor = '' if version else f' ({FIRST_VERSION} or later)'
         raise Refusal(
-            f'{board} needs picket_{version or "VERSION"}_{architecture}.deb, which is not in '
-            f'{directory}.{there} Build it with npm run package, or set picket_packages to the '
+            f'{board} needs picket_{version or "VERSION"}_{architecture}.deb{floor}, which is not '
+            f'in {directory}.{there} Build it with npm run package, or set picket_packages to the '
             'directory that contains it.'
         )
     if version is not None:
@@ -39,6 +48,11 @@ def package_for(board: Board, directory: str, version: Optional[str], is_upgrade
     if not is_upgrade and in_use in files:
         return files[in_use]
     return None if newest == installed else files[newest]
+
+
+def is_unsupported(version: Optional[str]) -> bool:
+    """Pre-releases of FIRST_VERSION are supported."""
+    return version is not None and order_of(version) < order_of(f'{FIRST_VERSION}~')
 
 
 def room_for(path: str) -> int:

@@ -3,7 +3,7 @@
 Nothing here touches a board. The tasks of the role `peer` carry the plan out.
 """
 from dataclasses import dataclass, field, replace
-from typing import Optional
+from typing import Container, Optional
 
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places, room
@@ -21,7 +21,7 @@ from . import (
 from .cluster import Cluster, commonest, voters_of
 from .http_ports import page_urls
 from .inventory import Board
-from .packages import order_of, package_for, room_for
+from .packages import is_unsupported, package_for, room_for
 from .protection import Wanted
 from .protection_plan import ProtectionPlan
 from .refusal import Refusal
@@ -107,6 +107,7 @@ def _add_shared_files(plan: dict, cluster: Cluster) -> None:
 
 def _unprotected_plan(cluster: Cluster, wish: Wish) -> dict:
     guards.same_ensemble(cluster, wish.name)
+    guards.supported_releases(cluster, wish.goal)
     for guard in GUARDS[wish.goal]:
         guard(cluster)
     if wish.goal == 'reset':
@@ -152,6 +153,8 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
         # What is waited for before a board's turn.
         'gate': 'in_sync' if wish.may_pause and len(voters_of(members)) < 3 else 'spare',
         'lost': _lost_servers(cluster),
+        'unseen': _servers(cluster, [it.sid for it in cluster.unseen if it.sid in members]),
+        'replaces_unsupported': any(is_unsupported(it.found['version']) for it in cluster.veterans),
         'warnings': _warnings(cluster, wish.goal) + [
             f'The data of {board} is not intact: {board.found["data_problem"]}. '
             'See picket help operate/recovery.'
@@ -182,11 +185,6 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
             guards.no_mqtt_write_login(cluster, given)
         in_use = commonest(each.found['version'] for each in cluster.veterans)
         package = package_for(board, wish.packages, wish.version, wish.goal == 'upgrade', in_use)
-        protection_guards.admits_version(cluster, board, package)
-        version = protection_guards.version_after(board, package)
-        for first in mqtt_settings.FEATURES:
-            if version and order_of(version) < order_of(f'{first}~'):
-                mqtt_settings.refuse_old_version(board.name, board.settings, version, first)
     # A newcomer lists the members and itself, so that newcomers can never form a quorum alone.
     listed_here = {board.sid: cluster.wanted.get(board.sid, True), **members}
     settings = board_plan.settings_for(cluster, board, listed_here, wish.mqtt, wish.domain)
@@ -195,6 +193,7 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
         'ensemble': wish.name,
         'package': package,
         'package_path': package and f'{wish.packages}/{package}',
+        'can_roll_back': not is_unsupported(board.found['version']),
         # Pairs, because Ansible does not keep the order of a dict on its way to the board.
         'settings': [list(pair) for pair in settings.items()],
         'first_settings': [list(pair) for pair in board_plan.first_settings(cluster).items()],
@@ -204,7 +203,7 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
     }
 
 
-def _servers(cluster: Cluster, sids: dict) -> dict:
+def _servers(cluster: Cluster, sids: Container) -> dict:
     boards = [board for board in cluster.boards if board.sid in sids]
     return {str(it.sid): cluster.client_address(it.sid, cluster.address_of(it)) for it in boards}
 

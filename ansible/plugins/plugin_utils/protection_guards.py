@@ -1,48 +1,10 @@
 """Refuses plans that would lock out a server or its clients, or override a user's own TLS setup."""
-import re
-from typing import Optional
-
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import credentials, places
 from .cluster import Cluster
 from .inventory import Board
-from .packages import order_of
 from .protection import STAGES, client_tls_of, settings_of, stage_of
 from .refusal import Refusal
-
-FIRST_VERSION_WITH_TLS = '0.3.0'
-
-
-def has_tls(version: Optional[str]) -> bool:
-    """Pre-releases count."""
-    return version is not None and order_of(version) >= order_of(f'{FIRST_VERSION_WITH_TLS}~')
-
-
-def version_after(board: Board, package: Optional[str]) -> Optional[str]:
-    """The version that the board has after installing `package`, a file name, if any."""
-    return package.split('_')[1] if package else board.found and board.found['version'] or None
-
-
-def admits_version(cluster: Cluster, board: Board, package: Optional[str]) -> None:
-    if package and not has_tls(version := version_after(board, package)):
-        _admits_plain_server(cluster, f'Picket {version} on {board}')
-
-
-def admits_zookeeper(cluster: Cluster) -> None:
-    _admits_plain_server(cluster, 'ZooKeeper')
-
-
-def all_have_tls(cluster: Cluster) -> None:
-    """Also checks the running version, because installing a package does not restart the server."""
-    def versions(board: Board) -> list[Optional[str]]:
-        reported = board.found and board.found['server_version'] or ''
-        return [version_after(board, None), *re.findall(r'-picket-([^,\s]+)', reported)]
-
-    old = [board for board in cluster.seen
-           if board.sid in cluster.members and not all(map(has_tls, versions(board)))]
-    if old:
-        raise Refusal(f'TLS and key rotation need Picket {FIRST_VERSION_WITH_TLS} or later on '
-                      f'{listed(old)}: run picket.cluster.upgrade first.')
 
 
 def no_manual_rotation(cluster: Cluster) -> None:
@@ -83,7 +45,7 @@ def can_close_plain_port(cluster: Cluster, board: Board) -> None:
         )
 
 
-def _admits_plain_server(cluster: Cluster, newcomer: str) -> None:
+def admits_zookeeper(cluster: Cluster) -> None:
     """A server without TLS still works beside servers at the stage accept."""
     boards = cluster.witnesses
     stage = max(map(stage_of, boards), default=0)
@@ -97,6 +59,6 @@ def _admits_plain_server(cluster: Cluster, newcomer: str) -> None:
         obstacles.append('a key rotation is unfinished')
     if obstacles:
         raise Refusal(
-            f'{newcomer} would be locked out or lose its clients, because {listed(obstacles)}. '
+            f'ZooKeeper would be locked out or lose its clients, because {listed(obstacles)}. '
             f'Run picket.cluster.secure {options} first.'
         )

@@ -69,13 +69,7 @@ class ProtectionPlan:
     def _first(self) -> Protection:
         """What a new ensemble gets."""
         wanted = self.wanted
-        versions = {protection_guards.version_after(each, self.plan['boards'][each.name]['package'])
-                    for each in self.boards}
-        old = next((each for each in versions if not protection_guards.has_tls(each)), None)
-        if old and {wanted.stage, wanted.client_tls} - {None, 'off'}:
-            raise Refusal(f'Picket {old} has no TLS: install a later version, or set '
-                          'picket_cluster_tls and picket_client_tls to off.')
-        stage = wanted.stage or ('off' if old or self._uses_ssl_quorum() else 'require')
+        stage = wanted.stage or ('off' if self._uses_ssl_quorum() else 'require')
         return Protection(STAGES.index(stage), OLD_KEY_ONLY,
                           CLIENT_MODES.index(wanted.client_tls or 'off'))
 
@@ -115,12 +109,9 @@ class ProtectionPlan:
                 outdated = certificates.outdated(wanted.directory, board)
                 now[board.name] = replace(now[board.name], outdated=outdated)
         self.before = now
-        rounds = [*repair, *rounds_to(target, now)]
-        if rounds or target != Protection(0, 0, 0):
-            protection_guards.all_have_tls(self.cluster)
         if target.client_tls:
             self._request_certificates(self.boards, wanted.clients)
-        return rounds
+        return [*repair, *rounds_to(target, now)]
 
     def _check(self, board: Board, protection: Protection) -> None:
         if protection.client_tls:
@@ -219,7 +210,7 @@ class ProtectionPlan:
         modes = {*map(client_tls_of, cluster.serving),
                  *(each.client_tls for each in self.after.values())}
         plan['tls'] = credentials.QUERY_OPTIONS if TLS_ONLY in modes else {}
-        for part in ('servers', 'lost') if plan['tls'] else ():
+        for part in ('servers', 'lost', 'unseen') if plan['tls'] else ():
             plan[part] = {sid: self._tls_address(cluster.by_sid.get(int(sid)), address)
                           for sid, address in plan[part].items()}
         # Queries that run once need a board that has a certificate, and will keep it.

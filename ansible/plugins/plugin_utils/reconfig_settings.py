@@ -13,11 +13,8 @@ from ..module_utils.zoo_cfg import RECONFIG_ENABLED, WILDCARDS, is_true
 from . import board_plan
 from .cluster import Cluster, commonest
 from .inventory import Board
-from .packages import order_of
-from .protection_guards import version_after
 from .refusal import Refusal
 
-FIRST_VERSION = '0.3.0'
 # Where the login comes from. These are also keys of the role's `peer_keys`.
 GIVEN, STORED, GENERATED = 'given_login', 'stored_login', 'generated_login'
 _DIGEST_ENABLED = 'DigestAuthenticationProvider.enabled'
@@ -37,8 +34,7 @@ class Wanted:
 def is_dynamic(cluster: Cluster, wanted: Wanted) -> bool:
     """Whether `reconfigure` changes the members with `picket members`, and not with restarts."""
     members = [each for each in cluster.veterans if each.sid in cluster.members]
-    can_use = _is_kept_on(cluster, wanted) and all(
-        _is_supported(version_after(each, None)) for each in members)
+    can_use = _is_kept_on(cluster, wanted)
     if cluster.in_force and not can_use:
         raise Refusal('The members were changed by dynamic reconfiguration, so the server lines of '
                       'zoo.cfg no longer count: set picket_dynamic_reconfig=true.')
@@ -61,20 +57,12 @@ def add_to(plan: Plan, cluster: Cluster, wanted: Wanted, restarts_for_members: b
     if plan.get('action') == 'retire':
         return
     boards = [board for board in cluster.seen if board.name in plan['boards']]
-    versions = {it.name: version_after(it, plan['boards'][it.name]['package']) for it in boards}
-    old = next((name for name, version in versions.items() if not _is_supported(version)), None)
-    if old and cluster.in_force:
-        raise Refusal(f'Picket {versions[old]} on {old} cannot read the data of an ensemble that '
-                      'was reconfigured. To go back, run backup, reset and restore.')
-    if old and wanted.is_enabled:
-        raise Refusal(f'Picket {versions[old]} on {old} has no dynamic reconfiguration: upgrade '
-                      f'to {FIRST_VERSION} or later, or remove picket_dynamic_reconfig.')
     login, source = _login_of(cluster, wanted)
     obstacle = next(filter(None, (_obstacle(cluster, board, login) for board in boards)), None)
     if wanted.is_enabled is None and wanted.is_needed:
         is_on = True
     elif wanted.is_enabled is None and not cluster.witnesses:
-        is_on = not (old or obstacle)
+        is_on = not obstacle
     else:
         is_on = _is_kept_on(cluster, wanted)
     if is_on and obstacle:
@@ -90,7 +78,7 @@ def add_to(plan: Plan, cluster: Cluster, wanted: Wanted, restarts_for_members: b
             raise Refusal('The members were changed by dynamic reconfiguration, so it must stay '
                           'on: set picket_dynamic_reconfig=true.')
         part['super_login'] = login if is_on else None
-        is_live = is_on and not old and not restarts_for_members
+        is_live = is_on and not restarts_for_members
         part['follows_members'] = is_live or bool(cluster.in_force)
     if is_on and source:
         plan['key_sources'].append({'mark': login, 'board': source, 'file': places.SUPER_LOGIN})
@@ -100,11 +88,6 @@ def _is_kept_on(cluster: Cluster, wanted: Wanted) -> bool:
     if wanted.is_enabled is not None:
         return wanted.is_enabled
     return bool(_holders(cluster.witnesses))
-
-
-def _is_supported(version: Optional[str]) -> bool:
-    """Pre-releases count."""
-    return version is not None and order_of(version) >= order_of(f'{FIRST_VERSION}~')
 
 
 def _holders(boards: list[Board]) -> list[Board]:

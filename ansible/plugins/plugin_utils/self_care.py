@@ -7,14 +7,9 @@ from ..module_utils.peer import credentials
 from . import board_plan
 from .cluster import Cluster, commonest
 from .inventory import ELIGIBLE, HOST_AGENT, REPAIR, VOTERS, Board, switch_of
-from .packages import order_of
 from .protection import settings_of
-from .protection_guards import version_after
 from .refusal import Refusal
 
-FIRST_VERSION = '0.4.0'
-FIRST_STANDALONE_VERSION = '0.5.0'
-FIRST_SENSOR_LOOP_VERSION = '0.8.0'
 AUTOCREATE = 'db.autocreate'
 # Not `secure` and `reconfigure`, which must be able to provide what automatic voters need.
 _GOALS_THAT_SET_VOTERS = ('site', 'upgrade', 'restore')
@@ -70,14 +65,13 @@ class SelfCare:
             raise Refusal(f'Automatic voters need picket_cluster_tls=require: first {_TURN_OFF}.')
         for board in (each for each in cluster.seen if each.name in plan['boards']):
             part = plan['boards'][board.name]
-            version = version_after(board, part['package'])
             settings: Settings = dict(part['settings'])
             planned = {**board_plan.outside_block(cluster, board), **settings}
-            settings[REPAIR] = 'true' if self._repairs(board, version, planned) else None
-            settings[HOST_AGENT] = 'auto' if self._has_auto_agent(board, version) else None
+            settings[REPAIR] = 'true' if self._repairs(board) else None
+            settings[HOST_AGENT] = 'auto' if self._has_auto_agent(board) else None
             settings[VOTERS] = None
             if self.voters:
-                self._check_voters(board, version, planned)
+                self._check_voters(board, planned)
                 settings.update({VOTERS: str(self.voters), AUTOCREATE: 'false'})
                 if board.role == 'observer':
                     settings[ELIGIBLE] = 'false'
@@ -87,40 +81,21 @@ class SelfCare:
             is_new = not cluster.witnesses and self.goal != 'restore'
             part['bootstraps'] = bool(self.voters and is_new and cluster.members[board.sid])
 
-    def _repairs(self, board: Board, version: Optional[str], planned: Settings) -> bool:
-        wanted, witnesses = self.wanted.repair, self.cluster.witnesses
-        if not _is_supported(version):
-            if board.found and board.found['is_repairing']:
-                raise Refusal(f'{board} is repairing its data, which Picket {version} cannot '
-                              'continue: wait until picket status shows it as healthy.')
-            if wanted:
-                raise Refusal(f'Picket {version} on {board} cannot repair its data: upgrade to '
-                              f'{FIRST_VERSION} or later, or remove picket_repair.')
-            return False
-        is_alone = zoo_cfg.is_true(planned, 'standaloneEnabled') and len(self.cluster.members) == 1
-        if is_alone and not _is_supported(version, FIRST_STANDALONE_VERSION):
-            if wanted:
-                raise Refusal(f'Picket {version} on {board} cannot repair a standalone server: '
-                              f'upgrade to {FIRST_STANDALONE_VERSION} or later, or remove '
-                              'picket_repair.')
-            return False
-        if wanted is not None:
-            return wanted
-        models = [board] if board in self.cluster.veterans else witnesses
+    def _repairs(self, board: Board) -> bool:
+        if self.wanted.repair is not None:
+            return self.wanted.repair
+        models = [board] if board in self.cluster.veterans else self.cluster.witnesses
         return not models or any(zoo_cfg.is_true(settings_of(each), REPAIR) for each in models)
 
-    def _has_auto_agent(self, board: Board, version: Optional[str]) -> bool:
-        """An older version always runs the full agent, which does no harm, so it is not refused."""
+    def _has_auto_agent(self, board: Board) -> bool:
         models = [board] if board in self.cluster.veterans else self.cluster.witnesses
         kept = commonest(settings_of(each).get(HOST_AGENT) or 'always' for each in models)
-        is_auto = (board.host_agent or kept or 'auto') == 'auto'
-        return is_auto and _is_supported(version, FIRST_SENSOR_LOOP_VERSION)
+        return (board.host_agent or kept or 'auto') == 'auto'
 
-    def _check_voters(self, board: Board, version: Optional[str], planned: Settings) -> None:
+    def _check_voters(self, board: Board, planned: Settings) -> None:
         """Names everything that is missing at once."""
         secure = ' and run picket.cluster.secure' if self.cluster.witnesses else ''
         is_met = {
-            f'Picket {FIRST_VERSION} or later on {board}, not {version}': _is_supported(version),
             'at least three boards whose picket_role is voter': len(self.cluster.eligible) >= 3,
             f'cluster TLS (set picket_cluster_tls=require{secure})':
                 planned.get(credentials.STAGE) == 'require',
@@ -143,8 +118,3 @@ def _voters_on(board: Board) -> int:
 def _is_off_anyway(key: str, planned: Settings) -> bool:
     is_off = planned.get(key) in (None, 'false', 'off', 'always')
     return key in (REPAIR, VOTERS, HOST_AGENT) and is_off
-
-
-def _is_supported(version: Optional[str], first: str = FIRST_VERSION) -> bool:
-    """Pre-releases count."""
-    return version is not None and order_of(version) >= order_of(f'{first}~')

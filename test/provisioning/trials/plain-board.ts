@@ -1,18 +1,19 @@
 /**
  * Raspberry Pi 5 boards with the sensor loop instead of the full host agent. Boards 1 to 3 form a
- * new ensemble, while board 4 is upgraded from 0.7.0 on its own. Within each of the two suites,
- * every test continues from the state that the previous one left.
+ * new ensemble, while board 4 is upgraded from the last release on its own. Within each of the two
+ * suites, every test continues from the state that the previous one left.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
 import type { DoctorReport } from '../../../node/tools/cli/doctor/examination.ts';
 import { packageVersion } from '../../../node/tools/management/package-files.ts';
+import { LAST_RELEASE } from '../../helpers/apache/released.ts';
 import { Tasmota } from '../../helpers/relays/network-devices.ts';
 import { until } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
 import { addPi5, setFirmware } from '../rig/sensors.ts';
-import { assertAgent, LAST_WITHOUT_LOOP, readUnitProperty, waitForStatus } from '../service.ts';
+import { assertAgent, readUnitProperty, waitForStatus } from '../service.ts';
 import { Site, WAIT_MS } from '../site.ts';
 import { awaitOutput, withInvitation } from '../user-steps.ts';
 
@@ -30,13 +31,13 @@ const THROTTLED = /the firmware throttled the processor/;
 
 const site = await Site.start({ boards: 4 });
 const { rig } = site;
-await site.addReleasePackage(LAST_WITHOUT_LOOP);
+await site.addReleasePackage(LAST_RELEASE);
 await Promise.all(rig.boards.map(addPi5));
 
 describe('a plain board', { concurrency: 2 }, () => {
   after(() => rig.stop());
   describe('in a new ensemble', { concurrency: 1 }, defineEnsembleTests);
-  describe('from 0.7.0', { concurrency: 1 }, () => defineUpgradeTests(rig.board(4)));
+  describe('from the last release', { concurrency: 1 }, () => defineUpgradeTests(rig.board(4)));
 });
 
 function defineEnsembleTests(): void {
@@ -144,14 +145,20 @@ function defineUpgradeTests(board: Board): void {
   }
 
   it('keeps the full agent after the upgrade, which reports the same faults', async () => {
-    await install(board, LAST_WITHOUT_LOOP.version);
+    await install(board, LAST_RELEASE.version);
     await withInvitation(board, 'sudo picket init', async () => undefined);
+    await board.sh('picket config unset picket.host.agent --force');
     await board.sh(IGNORE_LOAD);
     await switchTo(packageVersion());
     await assertWorks('full');
     await setFirmware(board, { volts: 4.55, flags: 0x50005 });
     await Promise.all([awaitFault(board, LOW_VOLTAGE), awaitFault(board, THROTTLED)]);
     await setFirmware(board, {});
+  });
+
+  it('has its suspended server killed by the full agent, before the watchdog', async () => {
+    await board.sh('systemctl kill --kill-whom=main -s STOP picket');
+    await awaitOutput(board, 'journalctl -u picket', /result 'signal'.*picket is up/s);
   });
 
   it('changes to the sensor loop with one setting', async () => {
@@ -190,12 +197,9 @@ function defineUpgradeTests(board: Board): void {
     await assertWorks('loop');
   });
 
-  it('has the full agent after a rollback, and the loop after the next upgrade', async () => {
-    await switchTo(LAST_WITHOUT_LOOP.version);
-    await assertWorks('full');
-    // Only the full agent kills a suspended server before the watchdog does.
-    await board.sh('systemctl kill --kill-whom=main -s STOP picket');
-    await awaitOutput(board, 'journalctl -u picket', /result 'signal'.*picket is up/s);
+  it('keeps the sensor loop through a rollback and the next upgrade', async () => {
+    await switchTo(LAST_RELEASE.version);
+    await assertWorks('loop');
     await switchTo(packageVersion());
     await assertWorks('loop');
   });

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { after, describe, it } from 'node:test';
 import type { DoctorReport } from '../../../node/tools/cli/doctor/examination.ts';
 import { packageVersion } from '../../../node/tools/management/package-files.ts';
-import { RELEASES } from '../../helpers/apache/released.ts';
+import { LAST_RELEASE } from '../../helpers/apache/released.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import type { Program } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
@@ -160,11 +160,9 @@ describe('boards with the choices of init', () => {
 });
 
 describe('boards that the last release has set up', () => {
-  const release = RELEASES.at(-1) ?? assert.fail('there is no release');
-
   it('are upgraded, and then require logins, while a client keeps its lock', async (t) => {
-    await Promise.all([site.addReleasePackage(release), ...boards.map((it) => it.reflash())]);
-    await install(release.version);
+    await Promise.all([site.addReleasePackage(LAST_RELEASE), ...boards.map((it) => it.reflash())]);
+    await install(LAST_RELEASE.version);
     await formEnsemble('');
     const anonymous = await holdLock(`--server ${NAMES}`);
     t.after(() => anonymous.stop());
@@ -197,10 +195,8 @@ async function install(version: string): Promise<string[]> {
 async function formEnsemble(options: string): Promise<void> {
   await Promise.all(boards.map(addMarginalSupply));
   await withInvitation(first, `sudo picket init ${options}`, async (invitation) => {
-    // 0.4.0 prints the address of the board's docker0.
-    const target = invitation.replace(/^[^/]+/, first.address);
     for (const board of [second, third])
-      await board.shAsUser(`sudo picket join ${target} --domain rack=${board.name}`);
+      await board.shAsUser(`sudo picket join ${invitation} --domain rack=${board.name}`);
   });
 }
 

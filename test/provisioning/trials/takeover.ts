@@ -1,13 +1,12 @@
-/** upgrade.yml takes over checkouts of released versions that were started with zkServer.sh. */
+/** upgrade.yml takes over checkouts of the last release that were started with zkServer.sh. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { packageVersion } from '../../../node/tools/management/package-files.ts';
-import { RELEASES, type Release } from '../../helpers/apache/released.ts';
 import { Load } from '../load.ts';
 import {
   CHECKOUT_CONFIG,
+  CHECKOUT_SCRIPT,
   checkoutBinds,
-  checkoutScript,
   startCheckouts,
 } from '../manual-installs.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
@@ -16,7 +15,7 @@ import { Site } from '../site.ts';
 const site = await Site.start({ boards: 3, binds: checkoutBinds() });
 after(() => site.rig.stop());
 
-async function assertTakenOver(release: Release): Promise<void> {
+async function assertTakenOver(): Promise<void> {
   for (const { version } of await site.reports()) assert.ok(version.includes(packageVersion()));
   const [migratedConfig = '', inPlaceConfig = ''] = await site.runOnAll('cat /etc/picket/zoo.cfg');
   assert.match(
@@ -30,27 +29,24 @@ async function assertTakenOver(release: Release): Promise<void> {
     assert.match(log, /picket is up/);
     assert.doesNotMatch(log, /has no vote|has regained its vote/);
   }
-  await site.runOnAll(`! ${checkoutScript(release)} start ${CHECKOUT_CONFIG}`);
+  await site.runOnAll(`! ${CHECKOUT_SCRIPT} start ${CHECKOUT_CONFIG}`);
 }
 
-for (const release of RELEASES) {
-  test(`takes over ${release.version} under load, with its configuration and data`, async (t) => {
-    await Promise.all(site.rig.boards.map((board) => board.reflash()));
-    await startCheckouts(site, release);
-    const summary = await Load.runWith(site, async (load) => {
-      await site.play('upgrade');
-      assert.deepEqual(load.unexpectedDisconnects, []);
-    });
-    t.diagnostic(summary);
-    await assertTakenOver(release);
-    assert.equal((await site.play('upgrade')).changed, 0);
+test(`takes over a checkout under load, with its configuration and data`, async (t) => {
+  await startCheckouts(site);
+  const summary = await Load.runWith(site, async (load) => {
+    await site.play('upgrade');
+    assert.deepEqual(load.unexpectedDisconnects, []);
   });
+  t.diagnostic(summary);
+  await assertTakenOver();
+  assert.equal((await site.play('upgrade')).changed, 0);
+});
 
-  test(`takes over ${release.version} while a board loses power`, async (t) => {
-    await Promise.all(site.rig.boards.map((board) => board.reflash()));
-    await startCheckouts(site, release);
-    const cut = { playbook: 'upgrade', turn: 1 };
-    t.diagnostic(await Load.runWith(site, (load) => playThroughPowerCut(site, load, cut)));
-    await assertTakenOver(release);
-  });
-}
+test(`takes over a checkout while a board loses power`, async (t) => {
+  await Promise.all(site.rig.boards.map((board) => board.reflash()));
+  await startCheckouts(site);
+  const cut = { playbook: 'upgrade', turn: 1 };
+  t.diagnostic(await Load.runWith(site, (load) => playThroughPowerCut(site, load, cut)));
+  await assertTakenOver();
+});

@@ -83,15 +83,6 @@ class Brokers(Boards):
         self.assertEqual(self.values(CATCH_UP, 'site', mqtt=MQTT), ['false'] * 3)
         self.assertEqual(self.plan('site', mqtt=MQTT)['catch_up_topic'], '')
 
-    def test_an_older_version_gets_neither_key(self):
-        self.use(fresh, *SIDS)
-        wish = {'mqtt': MQTT, 'version': '0.3.0', 'has_broker_failover': True}
-        for key in (CATCH_UP, FAST):
-            self.assertEqual(self.values(key, 'site', **wish), OFF)
-        self.assertIn('slow to follow', str(self.plan('site', **wish)['warnings']))
-        self.set_for_all(picket_mqtt_catch_up=True)
-        self.refuses('remove picket_mqtt_catch_up', 'site', **wish)
-
 
 class Files(unittest.TestCase):
     def test_the_manual_ships_the_files_of_the_role(self):

@@ -1,4 +1,4 @@
-"""Installation.check with a program that has `picket check --json`, and with Picket 0.2.0."""
+"""Installation.check with a fake `picket check --json`."""
 import json
 import subprocess
 import unittest
@@ -8,7 +8,7 @@ from unittest import mock
 from ansible_collections.picket.cluster.plugins.module_utils.peer import installation, system
 
 HOSTS = ['10.0.0.1 b1.lan b1']
-# The fields of each finding, and its text in Picket 0.2.0.
+# The fields of each finding, and its text.
 IN_USE = ({'code': 'port-in-use', 'port': 2181}, 'the client port 2181 is taken now')
 EXPECTED = [
     ({'code': 'name-is-loopback', 'key': 'server.1'}, 'server.1: b1 leads to 127.0.1.1 here'),
@@ -23,7 +23,7 @@ RELEVANT = [
 ]
 
 
-def check(findings: list, has_json: bool, is_running: bool = False) -> list:
+def check(findings: list, is_running: bool = False) -> list:
     """Runs the check against a fake `picket` that reports these findings."""
     def attempt(*command: str) -> subprocess.CompletedProcess:
         file = command[-1]
@@ -31,12 +31,8 @@ def check(findings: list, has_json: bool, is_running: bool = False) -> list:
                  'text': f'{file}:3: {text.replace("TRIAL", file.removesuffix("/zoo.cfg"))}'}
                 for fields, text in findings]
         code = 2 if any(row['severity'] == 'error' for row in rows) else 0
-        if '--json' not in command:
-            lines = (f'{row["severity"]}: {row["text"]}\n'.removeprefix('error: ') for row in rows)
-            return subprocess.CompletedProcess(command, code, ''.join(lines))
-        if not has_json:
-            return subprocess.CompletedProcess(command, 2, "error: unknown option '--json'\n")
-        return subprocess.CompletedProcess(command, code, json.dumps({'findings': rows}))
+        report = json.dumps({'findings': rows}, indent=2)
+        return subprocess.CompletedProcess(command, code, report)
 
     plan = SimpleNamespace(data=SimpleNamespace(directories=[]), text='dataDir=/d\n', sid=1,
                            secrets={}, package=None, board=SimpleNamespace(running=is_running),
@@ -49,21 +45,13 @@ class Check(unittest.TestCase):
     def test_only_relevant_warnings_are_reported(self) -> None:
         relevant = [f'zoo.cfg: {text}' for _, text in RELEVANT]
         findings = [*EXPECTED, *RELEVANT, IN_USE]
-        for has_json in (True, False):
-            with self.subTest(has_json=has_json):
-                self.assertEqual(check(findings, has_json, is_running=True), relevant)
-                self.assertEqual(check(findings, has_json), [*relevant, f'zoo.cfg: {IN_USE[1]}'])
-
-    def test_codes_do_not_depend_on_the_wording(self) -> None:
-        reworded = [(fields, 'new wording') for fields, _ in (*EXPECTED[:2], IN_USE)]
-        self.assertEqual(check(reworded, has_json=True, is_running=True), [])
+        self.assertEqual(check(findings, is_running=True), relevant)
+        self.assertEqual(check(findings), [*relevant, f'zoo.cfg: {IN_USE[1]}'])
 
     def test_a_failure_lists_only_the_errors(self) -> None:
         findings = [({'severity': 'error'}, 'tickTime is invalid'), *RELEVANT]
-        for has_json in (True, False):
-            with self.subTest(has_json=has_json):
-                with self.assertRaisesRegex(system.Failure, r'\. zoo\.cfg: tickTime is invalid\Z'):
-                    check(findings, has_json)
+        with self.assertRaisesRegex(system.Failure, r'\. zoo\.cfg: tickTime is invalid\Z'):
+            check(findings)
 
     def test_a_new_port_is_refused_only_if_another_process_holds_it(self) -> None:
         finding = {**IN_USE[0], 'key': 'clientPort'}

@@ -9,7 +9,7 @@ from ansible_collections.picket.cluster.plugins.module_utils.ensemble_text impor
 from pretended_server import PretendedServer, srvr
 
 NOT_SERVING = 'This ZooKeeper instance is not currently serving requests\n'
-PICKET = srvr('leader', 0x100000007, '3.9.5-picket-0.2.0, built on 2026-12-24 16:35 UTC')
+PICKET = srvr('leader', 0x100000007, '3.9.5-picket-0.9.0, built on 2026-12-24 16:35 UTC')
 LEADER, FOLLOWER = srvr('leader', 0x100000007), srvr('follower', 0x100000007)
 
 

@@ -5,10 +5,8 @@ from pathlib import Path
 
 from ansible_collections.picket.cluster.plugins.module_utils import written_text, zoo_cfg
 from ansible_collections.picket.cluster.plugins.module_utils.hosts_file import with_names
-from ansible_collections.picket.cluster.plugins.module_utils.peer.backups import read_report
 from ansible_collections.picket.cluster.plugins.module_utils.peer.data import Data
 from ansible_collections.picket.cluster.plugins.module_utils.peer.former import Former
-from ansible_collections.picket.cluster.plugins.module_utils.peer.installation import warnings_in
 from ansible_collections.picket.cluster.plugins.module_utils.peer.processes import command_of
 
 BY_HAND = '# Mine.\ntickTime 1000\nwords : a,\\\n  b\nserver.9=x:1:2\npicket.domain.9=rack=a\n'
@@ -19,40 +17,12 @@ def saved(text):
     return [text.encode(), *(text.replace('\n', '\r\n').encode(each) for each in encodings)]
 
 
-class ExportReport(unittest.TestCase):
-    def test_the_text_of_released_versions_gives_the_zxid(self):
-        lines = ['tree 7 znodes, 1 of them ephemeral, 2 sessions',
-                 'state epoch 1, zxid 0x10000000a', 'digest 42']
-        output = '\n'.join(lines)
-        self.assertEqual(read_report(f'warning: a snapshot is damaged\n{output}\n'),
-                         (0x10000000a, '; '.join(lines)))
-        self.assertIsNone(read_report('')[0])
-
-
 class Configuration(unittest.TestCase):
     def test_myid_and_key_may_come_from_notepad(self):
         self.assertEqual({written_text.sid_in(data) for data in saved('\n 0 \n')}, {0})
         for data in saved('a secret\n'):
             key = data.decode('utf-8', 'surrogateescape')
             self.assertEqual(written_text.copy_of_key(key), key)
-
-    def test_the_ports_of_the_running_server_cause_no_warning(self):
-        taken = 'zoo.cfg: clientPort: the client port 2181 is taken now'
-        said = f'warning: {taken}\nwarning: /trial is lost\nwarning: other\nnote: snapCount\n'
-        self.assertEqual(warnings_in(said, '/trial', True), ['other'])
-        self.assertEqual(warnings_in(said, '/trial', False), [taken, 'other'])
-
-    def test_a_name_that_the_playbook_is_about_to_correct_causes_no_warning(self):
-        said = 'warning: zoo.cfg: server.1: b1 leads to 127.0.1.1 here (see /etc/hosts), which\n'
-        self.assertEqual(warnings_in(said, '/trial', False), [])
-
-    def test_only_names_that_hosts_is_about_to_get_count_as_known(self):
-        for reason in ('the name {} is not known (ENOTFOUND)', 'no name server answers for {}',
-                       '{} (10.9.9.9, fd00::9) is not an address of this machine'):
-            ours, typo = (f'zoo.cfg: clientPortAddress: {reason.format(name)}; a start would wait'
-                          for name in ('b1', 'b7'))
-            said = f'warning: {ours}\nwarning: {typo}\n'
-            self.assertEqual(warnings_in(said, '/trial', False, ['10.0.0.1 b1.lan b1']), [typo])
 
     def test_it_is_read_as_java_does(self):
         for data in saved(BY_HAND):

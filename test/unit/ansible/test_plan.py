@@ -8,13 +8,14 @@ import zlib
 from ansible_collections.picket.cluster.plugins.plugin_utils.cluster import Cluster
 from ansible_collections.picket.cluster.plugins.plugin_utils.inventory import boards_of
 from ansible_collections.picket.cluster.plugins.plugin_utils.packages import order_of
-from ansible_collections.picket.cluster.plugins.plugin_utils.plan import Wish, plan_of
+from ansible_collections.picket.cluster.plugins.plugin_utils.plan import GUARDS, Wish, plan_of
 from ansible_collections.picket.cluster.plugins.plugin_utils.refusal import Refusal
 
 SIDS = (1, 2, 3)
 SETTINGS = {'dataDir': '/srv/z', 'clientPort': '2182',
             **{f'server.{sid}': f'b{sid}:2888:3888' for sid in SIDS}}
 APACHE = {'former': 'apache', 'stage': 'noted', 'server_version': '3.8.0'}
+STOPPED = {'is_running': False, 'is_idle': True, 'mode': None}
 
 
 def fresh(sid):
@@ -26,7 +27,7 @@ def fresh(sid):
         'key_version': 1, 'second_key_mark': None, 'certificates': {}, 'authorities': [],
         'in_force': None, 'has_super_login': False, 'preferred_addresses': {},
         'is_repairing': False, 'data_problem': '', 'would_return': True,
-        'shared_files': {}, 'has_init_backups': False,
+        'shared_files': {}, 'has_init_backups': False, 'is_running': False,
     }
 
 
@@ -35,7 +36,7 @@ def member(sid):
         **fresh(sid), 'version': '0.9.0', 'ensemble': 'kitchen', 'sid': sid, 'key_mark': 'a',
         'settings': dict(SETTINGS), 'own_settings': {'tickTime': '900', 'maxCnxns': str(sid)},
         'resolved': {str(each): f'10.0.0.{each}' for each in SIDS}, 'has_served': True,
-        'remembers_voters': True, 'is_idle': False,
+        'remembers_voters': True, 'is_idle': False, 'is_running': True,
         'mode': 'leader' if sid == 1 else 'follower',
     }
 
@@ -71,6 +72,46 @@ class Plans(unittest.TestCase):
         self.assertIsNone(self.plan('site')['boards']['b1']['package'])
         ordered = ['0.2.0~rc1', '0.2.0', '0.2.0+1', '0.2.1', '0.10.0']
         self.assertEqual(sorted(reversed(ordered), key=order_of), ordered)
+
+    def test_every_playbook_refuses_a_running_release_before_0_8_0(self):
+        for found in ({'version': '0.7.0'}, {'server_version': '3.9.5-picket-0.7.0, built on'},
+                      {'version': None, 'former': 'checkout', 'stage': 'noted',
+                       'server_version': '3.9.5-picket-0.1.0, built on'}):
+            self.found['b3'] = {**member(3), **found}
+            for goal in GUARDS:
+                self.refuses('on b3 is older than 0.8.0.*systemctl stop picket', goal)
+        self.found['b3'] = {**member(3), 'version': '0.8.0~rc1'}
+        self.assertTrue(self.plan('upgrade')['boards']['b3']['can_roll_back'])
+
+    def test_only_upgrade_accepts_such_a_release_once_its_servers_are_stopped(self):
+        for found in self.found.values():
+            found.update(STOPPED, version='0.3.0')
+        self.found['b2']['is_running'] = True
+        self.refuses('on b2 is older', 'upgrade')
+        # An interrupted run has upgraded this board.
+        self.found['b2'] = member(2)
+        for goal in set(GUARDS) - {'upgrade'}:
+            self.refuses('on b1 and b3 is older', goal)
+        part = self.plan('upgrade')['boards']['b1']
+        self.assertEqual([part[key] for key in ('package', 'can_roll_back')],
+                         ['picket_0.10.0_arm64.deb', False])
+
+    def test_such_a_release_is_never_installed(self):
+        (self.dir / 'picket_0.7.0_arm64.deb').touch()
+        self.refuses('picket_version is 0.7.0.* only 0.8.0 or later', 'upgrade', version='0.7.0')
+        for name in ('0.9.0', '0.10.0'):
+            (self.dir / f'picket_{name}_arm64.deb').unlink()
+        for goal, found in (('site', fresh(3)), ('upgrade', {**member(3), **STOPPED})):
+            self.found = {'b3': {**found, 'version': '0.7.0'}, 'b1': member(1)}
+            self.refuses('b3 needs .*0.8.0 or later', goal)
+
+    def test_such_a_release_is_replaced_where_no_server_uses_it(self):
+        self.found['b3'] = {**fresh(3), 'version': '0.7.0'}
+        self.assertEqual(self.plan('site')['boards']['b3']['package'], 'picket_0.9.0_arm64.deb')
+        for sid in SIDS:
+            self.found[f'b{sid}'] = {**member(sid), **APACHE, 'version': '0.7.0',
+                                     'directories': []}
+        self.assertEqual(self.plan('migrate')['boards']['b3']['package'], 'picket_0.10.0_arm64.deb')
 
     def test_a_new_card_gets_what_the_others_have(self):
         self.found['b3'] = {**fresh(3), 'key_mark': 'other'}
@@ -312,9 +353,6 @@ class Plans(unittest.TestCase):
     def test_lock_topics_have_a_variable(self):
         self.set_for_all(picket_mqtt_locks='true')
         self.assertEqual(self.mqtt_keys(), {'locks': 'true'})
-        (self.dir / 'picket_0.6.0_arm64.deb').touch()
-        self.refuses('0.6.0 on b. ignores picket_mqtt_locks: upgrade to 0.7.0', 'upgrade',
-                     version='0.6.0')
 
     def test_an_earlier_inventory_gets_no_new_mqtt_key(self):
         self.set_for_all(**{f'picket_mqtt_{name}': 'x' for name in (
@@ -342,19 +380,6 @@ class Plans(unittest.TestCase):
         self.set_for_all(picket_mqtt_login='mqtt:sesame')
         self.hosts['b2']['picket_mqtt_login'] = 'mqtt:other'
         self.refuses('^picket_mqtt_login differs between b2 and b3: set it once', 'site')
-
-    def test_a_version_that_ignores_mqtt_variables_is_refused(self):
-        (self.dir / 'picket_0.2.0_arm64.deb').touch()
-        self.set_for_all(picket_mqtt_topic='attic', picket_mqtt_values=False)
-        self.plan('upgrade', version='0.2.0')
-        self.set_for_all(picket_mqtt_exclude='/private', picket_mqtt_home_assistant=True)
-        self.refuses('0.2.0 on b. ignores picket_mqtt_exclude and picket_mqtt_home_assistant',
-                     'upgrade', version='0.2.0')
-        for found in self.found.values():
-            found['version'] = '0.2.0'
-        self.refuses('0.2.0 on b. ignores picket_mqtt_exclude', 'site')
-        self.plan('upgrade')
-        self.plan('backup')
 
     def test_the_brokers_acl_must_be_for_the_topic_in_use(self):
         self.set_for_all(picket_settings={'picket.mqtt.topic': 'attic'})

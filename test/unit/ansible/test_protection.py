@@ -30,8 +30,7 @@ class Protection(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.dir = pathlib.Path(directory.name)
-        for version in ('0.2.0', '0.3.0'):
-            (self.dir / f'picket_{version}_arm64.deb').touch()
+        (self.dir / 'picket_0.9.0_arm64.deb').touch()
         (self.dir / 'boards').mkdir()
         self.issue('first')
         self.hosts = {f'b{sid}': {'picket_id': sid} for sid in SIDS}
@@ -43,9 +42,9 @@ class Protection(unittest.TestCase):
         for name in ('b1', 'b2', 'b3', 'b4'):
             (self.dir / f'boards/{name}.pem').write_text(pem(name, authorities[0]))
 
-    def plan(self, goal, version=None, **variables):
+    def plan(self, goal, **variables):
         wanted = wanted_of(lambda name: str(variables.get(name, '')), str(self.dir))
-        wish = Wish(goal, 'kitchen', 'lan', str(self.dir), version, protection=wanted)
+        wish = Wish(goal, 'kitchen', 'lan', str(self.dir), protection=wanted)
         plan = plan_of(Cluster(boards_of(self.hosts, self.found)), wish)
         return {**plan, 'generated': f'key{next(self.generated)}'}
 
@@ -119,16 +118,13 @@ class Protection(unittest.TestCase):
             self.assertEqual(address.rpartition(':')[2], port)
 
     def test_the_stage_of_a_new_ensemble(self):
-        for stage, variables in (('require', {}), ('off', {'version': '0.2.0'}),
-                                 ('off', {'cluster_tls': 'false'}),
+        for stage, variables in (('require', {}), ('off', {'cluster_tls': 'false'}),
                                  ('prefer', {'cluster_tls': 'prefer'})):
             self.found_ensemble(**variables)
             self.assertEqual(self.stages(), {stage})
         self.found_ensemble(key_version=7, client_tls='require')
         self.assertEqual(self.values('clientPort'), {None})
         self.assertEqual(self.secure(key_version=7, client_tls='require'), [])
-        self.found = {f'b{sid}': fresh(sid) for sid in SIDS}
-        self.refuses('Picket 0.2.0 has no TLS', 'site', version='0.2.0', cluster_tls='require')
         for host in self.hosts.values():
             host['picket_settings'] = {'sslQuorum': True}
         self.found_ensemble()
@@ -261,23 +257,15 @@ class Protection(unittest.TestCase):
             'TLS is on.*picket_client_tls=off': {'cluster_tls': 'off', 'client_tls': 'accept'},
         }.items():
             self.found_ensemble(**variables)
-            self.refuses(f'Picket 0.2.0 on b2 .*{message}', 'upgrade', version='0.2.0')
             return_to_zookeeper()
             self.refuses(f'ZooKeeper .*{message}', 'give_back')
-            self.found['b3'] = fresh(3)
-            self.refuses(f'Picket 0.2.0 on b3 .*{message}', 'site', version='0.2.0')
         self.found_ensemble(cluster_tls='accept')
-        self.assertEqual(len(self.plan('upgrade', version='0.2.0')['turns']), 3)
+        return_to_zookeeper()
+        self.assertEqual(len(self.plan('give_back')['turns']), 3)
+        self.found_ensemble(cluster_tls='accept')
         next(self.restarts(cluster_tls='accept', key_version=2))
-        self.refuses('rotation is unfinished', 'upgrade', version='0.2.0')
-
-    def test_secure_needs_a_version_with_tls_installed_and_running(self):
-        for found in ({'version': '0.2.0'}, {'server_version': '3.9.5-picket-0.2.0, built on'}):
-            self.found_ensemble(cluster_tls='off')
-            self.found['b3'].update(found)
-            self.refuses('0.3.0 or later on b3: run picket.cluster.upgrade', 'secure')
-        self.found['b3'].update(version='0.3.0~rc1', server_version=None)
-        self.assertEqual(len(self.plan('secure')['rounds']), 3)
+        return_to_zookeeper()
+        self.refuses('rotation is unfinished', 'give_back')
 
     def test_mistakes(self):
         self.found_ensemble(key_version=3)

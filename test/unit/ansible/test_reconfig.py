@@ -26,8 +26,7 @@ class Reconfiguration(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.dir = directory.name
-        for version in ('0.2.0', '0.9.0'):
-            pathlib.Path(self.dir, f'picket_{version}_arm64.deb').touch()
+        pathlib.Path(self.dir, 'picket_0.9.0_arm64.deb').touch()
         self.hosts = {f'b{sid}': {'picket_id': sid} for sid in SIDS}
         self.found = {f'b{sid}': member(sid) for sid in SIDS}
 
@@ -71,8 +70,6 @@ class Reconfiguration(unittest.TestCase):
         self.found = {f'b{sid}': fresh(sid) for sid in SIDS}
         self.assertEqual(self.login('site'), 'generated_login')
         self.assertIsNone(self.login('site', reconfig=OFF))
-        self.assertIsNone(self.login('site', version='0.2.0'))
-        self.refuses('has no dynamic reconfiguration', 'site', version='0.2.0', reconfig=ON)
 
     def test_a_key_that_the_user_has_set_creates_no_super_user(self):
         for found in self.found.values():
@@ -100,11 +97,9 @@ class Reconfiguration(unittest.TestCase):
     def test_there_is_no_way_back_after_a_change(self):
         self.enable()
         self.assertIsNone(self.login('site', reconfig=OFF))
-        self.plan('upgrade', version='0.2.0')
         self.enable(*SIDS)
         self.refuses('must stay on', 'site', reconfig=OFF)
         self.refuses('no longer count', 'reconfigure', reconfig=OFF)
-        self.refuses('cannot read the data', 'upgrade', version='0.2.0')
 
     def test_a_newcomer_lists_the_members_and_itself(self):
         self.enable()

@@ -23,8 +23,7 @@ class Boards(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.dir = directory.name
-        for version in ('0.3.0', '0.4.0', '0.9.0'):
-            pathlib.Path(self.dir, f'picket_{version}_arm64.deb').touch()
+        pathlib.Path(self.dir, 'picket_0.9.0_arm64.deb').touch()
         self.use(member, *SIDS)
 
     def use(self, report, *sids):
@@ -77,20 +76,11 @@ class Repair(Boards):
         self.assertEqual(self.values(REPAIR, 'upgrade'), ['true', 'false', None])
         self.assertEqual(self.values(REPAIR, 'site', repair='no'), [None, 'false', None])
 
-    def test_an_old_version_does_not_get_it(self):
-        self.configure({REPAIR: 'true'})
-        self.assertEqual(self.values(REPAIR, 'upgrade', version='0.3.0'), [None] * 3)
-        self.refuses('0.3.0 on b1 cannot repair', 'upgrade', version='0.3.0', repair='true')
-        self.found['b2']['is_repairing'] = True
-        self.refuses('b2 is repairing its data', 'upgrade', version='0.3.0')
-
-    def test_a_standalone_server_gets_it_unless_its_version_refuses_it(self):
+    def test_a_standalone_server_gets_it(self):
         self.use(fresh, 1)
         self.assertEqual(self.values(REPAIR, 'site'), ['true'])
         self.hosts['b1']['picket_settings'] = {'standaloneEnabled': True}
         self.assertEqual(self.values(REPAIR, 'site'), ['true'])
-        self.assertEqual(self.values(REPAIR, 'site', version='0.4.0'), [None])
-        self.refuses('cannot repair a standalone', 'site', version='0.4.0', repair='true')
 
     def test_a_server_that_would_not_return_is_not_restarted(self):
         self.found['b2'].update(damage_in('{"data": {"reason": "bad", "onRestart": "fails"}}'))
@@ -136,12 +126,6 @@ class HostAgent(Boards):
         self.hosts['b1']['picket_host_agent'] = 'always'
         self.hosts['b2']['picket_host_agent'] = 'auto'
         self.assertEqual(self.values(AGENT, 'upgrade'), [None, 'auto', None])
-
-    def test_a_rollback_removes_the_key_despite_the_variable(self):
-        pathlib.Path(self.dir, 'picket_0.7.0_arm64.deb').touch()
-        self.configure({AGENT: 'auto'})
-        self.hosts['b1']['picket_host_agent'] = 'auto'
-        self.assertEqual(self.values(AGENT, 'upgrade', version='0.7.0'), [None] * 3)
 
     def test_mistakes_name_the_variable(self):
         self.hosts['b2']['picket_host_agent'] = True
@@ -205,8 +189,8 @@ class AutomaticVoters(Boards):
     def test_everything_that_is_missing_is_named(self):
         self.use(fresh, 1, 2)
         self.hosts['b1']['picket_settings'] = {'group.1': '1:2', 'db.autocreate': True}
-        self.refuses('not 0.3.0; .*three boards.*TLS.*dynamic.*group.*autocreate', 'site',
-                     voters='3', version='0.3.0', reconfig=OFF, protection=protection.Wanted('off'))
+        self.refuses('three boards.*TLS.*dynamic.*group.*autocreate', 'site',
+                     voters='3', reconfig=OFF, protection=protection.Wanted('off'))
         self.refuses('picket_voters is 4', 'site', voters='4')
         self.hosts['b1']['picket_settings'] = {VOTERS: 3}
         self.refuses('use picket_voters instead', 'site')
@@ -223,7 +207,6 @@ class AutomaticVoters(Boards):
     def test_their_requirements_stay_until_they_are_turned_off(self):
         self.swap(3)
         self.refuses('picket_voters=off', 'secure', protection=protection.Wanted('off'))
-        self.refuses('not 0.3.0.*picket_voters=off', 'upgrade', version='0.3.0')
         self.assertEqual(self.values(VOTERS, 'site', voters='off'), [None] * 4)
         self.configure({VOTERS: 'off'})
         self.assertEqual(self.plan('reconfigure')['rounds'], ['promote server 3 to voter'])

@@ -137,13 +137,11 @@ class Board:
             config.write(zoo_cfg.lines_of(stand_in))
             config.flush()
             done = system.attempt(places.PROGRAM, 'members', '--json', config.name)
-        # Picket 0.2.0 lacks the option, and has no such list.
-        start = re.search(r'(?m)^\{$', done.stdout)
-        if start is None:
-            if self.mode() and '--json' in system.run(places.PROGRAM, 'members', '--help'):
+        report = system.json_in(done.stdout)
+        if report is None:
+            if self.mode():
                 raise system.Failure(f'The current members are unknown: {done.stdout.strip()}')
             return None
-        report = json.JSONDecoder().raw_decode(done.stdout, start.start())[0]
         servers = zoo_cfg.settings_of('\n'.join(report['lines']))
         in_force = {'version': int(report['version'], 16), 'servers': servers}
         return in_force if report['isReconfigured'] else None

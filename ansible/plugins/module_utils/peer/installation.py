@@ -4,7 +4,6 @@ Package and files change only while the peer is stopped. So a peer that runs has
 medium, and no run has to remember that a restart is due. With dynamic reconfiguration, the keys of
 the members are the exception, because a running server follows them.
 """
-import json
 import os
 import re
 import tempfile
@@ -18,10 +17,6 @@ from .board import NEW_CONFIG, Board
 from .data import Data, is_open_to_service
 
 DROP_IN = 'data-directories.conf'
-# The check comes before the task that leads the names of the server lines to the boards.
-_NAME_ON_LOOPBACK = re.compile(r'server\.\d+: \S+ leads to \S+ here')
-_NAME_NOT_OURS = re.compile(r'the name (\S+) is not known|no name server answers for ([^\s;]+)'
-                            r'|(\S+) \([^)]*\) is not an address of this machine')
 
 
 class Installation:
@@ -41,6 +36,7 @@ class Installation:
         self.new_keys = [key for key in plan.get('new_keys', ())
                          if board.settings.get(key) != settings.get(key)]
         self.follows_members = plan.get('follows_members', False)
+        self.can_roll_back = plan['can_roll_back']
         self.bootstraps = plan.get('bootstraps', False)
         self.data = Data.of(zoo_cfg.settings_of(self.text))
         self.secrets = {path: credentials.key_text(keys[key['mark']], key['version'])
@@ -97,26 +93,23 @@ class Installation:
                 program = package.unpack(self.package, unpacked) if self.package else places.PROGRAM
                 storage = self.check_storage(program)
                 done = system.attempt(program, 'check', '--json', f'{trial}/zoo.cfg')
-                findings = findings_in(done.stdout, trial)
-                if findings is None:
-                    done = system.attempt(program, 'check', f'{trial}/zoo.cfg')
             finally:
                 if self.package:
                     durable.remove(unpacked)
-        said = _without_line_numbers(done.stdout, trial)
-        refused = [each['text'] for each in findings or ()
-                   if each['severity'] == 'error'
-                   or (each.get('isRefusedIfNew') and self._introduces(each, trial, hosts_lines))]
-        if done.returncode != 0 or refused:
-            errors = '\n'.join(refused) or re.sub('(?m)^(warning|note): .*\n', '', said).strip()
+        report = system.json_in(done.stdout)
+        if report is None:
+            raise system.Failure(f'picket check failed, so no server was changed: {done.stdout}')
+        findings = [{**each, 'text': _without_line_numbers(each['text'], trial)}
+                    for each in report['findings']]
+        errors = '\n'.join(
+            each['text'] for each in findings if each['severity'] == 'error'
+            or (each.get('isRefusedIfNew') and self._introduces(each, trial, hosts_lines)))
+        if errors:
             raise system.Failure(
                 'picket check rejected the planned configuration, so no server was changed. '
-                f'Correct the inventory or the zoo.cfg on the board. {errors}'
+                f'Correct the inventory or the file on the board. {errors}'
             )
-        if findings is not None:
-            is_running = bool(self.board.running)
-            return storage + relevant_warnings(findings, trial, is_running, hosts_lines)
-        return warnings_in(said, trial, bool(self.board.running), hosts_lines)
+        return storage + relevant_warnings(findings, trial, bool(self.board.running), hosts_lines)
 
     def check_storage(self, program: str = places.PROGRAM) -> list:
         """A takeover that moves the data counts as a new server. Returns warnings."""
@@ -159,7 +152,7 @@ class Installation:
         try:
             system.start(places.UNIT)
         except system.Failure as error:
-            if not (self.package and self.board.version):
+            if not (self.package and self.board.version and self.can_roll_back):
                 raise
             back = f'picket.cluster.upgrade -e picket_version={self.board.version}'
             raise system.Failure(f'{error} To roll back, run {back}') from None
@@ -225,19 +218,10 @@ def _without_line_numbers(text: str, trial: str) -> str:
     return re.sub(rf'{trial}/zoo\.cfg(:\d+)?|\bline \d+(?=:)', 'zoo.cfg', text)
 
 
-def findings_in(output: str, trial: str) -> Optional[list]:
-    """Parses `picket check --json`. Returns None for Picket 0.2.0, which lacks the option."""
-    try:
-        findings = json.loads(output)['findings']
-    except ValueError:
-        return None
-    return [{**each, 'text': _without_line_numbers(each['text'], trial)} for each in findings]
-
-
 def relevant_warnings(
     findings: list, trial: str, is_running: bool, hosts_lines: Sequence[str] = ()
 ) -> list:
-    """Filters by code as `warnings_in`, the fallback for Picket 0.2.0, filters by text."""
+    """Without those about the trial's directory, the running server's ports, or /etc/hosts."""
     names = {name for line in hosts_lines for name in line.split()[1:]}
 
     def is_expected(finding: dict) -> bool:
@@ -245,23 +229,13 @@ def relevant_warnings(
         return (
             trial in finding['text']
             or (code == 'port-in-use' and is_running)
+            # The check comes before the task that maps the server lines' names to the boards.
             or (code == 'name-is-loopback' and finding['key'].startswith('server.'))
             or (code == 'address-unavailable' and finding['host'] in names)
         )
 
     warnings = [each for each in findings if each['severity'] == 'warning']
     return [each['text'] for each in warnings if not is_expected(each)]
-
-
-def warnings_in(said: str, trial: str, is_running: bool, hosts_lines: Sequence[str] = ()) -> list:
-    """Without those about the trial's directory, the running server's ports, or /etc/hosts."""
-    names = {name for line in hosts_lines for name in line.split()[1:]}
-    return [
-        line for line in re.findall('(?m)^warning: (.*)', said)
-        if trial not in line and not (is_running and line.endswith(' is taken now'))
-        and not _NAME_ON_LOOPBACK.search(line)
-        and not ((found := _NAME_NOT_OURS.search(line)) and names.intersection(found.groups()))
-    ]
 
 
 def is_enabled() -> bool:

@@ -56,7 +56,6 @@ def is_host_outdated() -> bool:
     if state['ActiveState'] != 'active':
         return False
     runs_loop = any(word.endswith('/sensor-loop.sh') for word in _argv(int(state['MainPID'])))
-    # A version without the sensor loop lacks this command, and fails.
     wants_loop = system.attempt(places.PROGRAM, 'sensor-plan', places.CONFIG).returncode == 0
     return runs_loop != wants_loop
 

@@ -2,6 +2,7 @@
 import fcntl
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -57,6 +58,12 @@ def run(*command: str) -> str:
         raise Failure(
             f'{" ".join(command)} exited with code {done.returncode}: {done.stdout.strip()}')
     return done.stdout
+
+
+def json_in(output: str) -> Optional[dict]:
+    """The report of a command with `--json`. Warnings may come before and after it."""
+    start = re.search(r'(?m)^\{$', output)
+    return json.JSONDecoder().raw_decode(output, start.start())[0] if start else None
 
 
 def unit_state(unit: str) -> dict:

@@ -27,7 +27,6 @@ def check(program: str, settings: dict[str, str], is_new: bool) -> list[str]:
 
 
 def _is_volatile(program: str, directory: str, trial: Optional[str]) -> bool:
-    """Always false with Picket 0.3.0 and earlier, whose check lacks this finding."""
     stand_in = {'dataDir': directory, 'clientPort': '0', 'admin.enableServer': 'false',
                 'picket.trial': trial or 'false'}
     with tempfile.NamedTemporaryFile('w', dir='/dev/shm', encoding='utf-8') as config:

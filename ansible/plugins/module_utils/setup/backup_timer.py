@@ -33,11 +33,6 @@ def set_up(changes: Changes, wanted: Wanted) -> None:
             'systemd-analyze', 'calendar', '--', wanted.schedule).returncode != 0:
         raise system.Failure(f'picket_backup_timer_schedule is {wanted.schedule!r}: use a calendar '
                              'event of systemd, such as hourly or 03:00')
-    # In check mode, the role that comes before this one has not installed the package.
-    is_missing = system.unit_state(places.BACKUP_TIMER)['LoadState'] == 'not-found'
-    if is_missing and not changes.check_mode:
-        raise system.Failure('picket_backup_timer_dir is set, but this version of Picket has no '
-                             'backup timer: run picket.cluster.upgrade first')
     _make_directory(changes, wanted)
     changes.configure('picket-backup', files, _apply)
     services.keep_running(changes, places.BACKUP_TIMER)

@@ -49,3 +49,7 @@
 - name: Check that lost boards are powered off
   ansible.builtin.include_tasks: lost.yml
   when: peer_plan.lost | default({}) | length > 0
+
+- name: Check the release of the skipped boards
+  ansible.builtin.include_tasks: skipped.yml
+  when: peer_plan.unseen | default({}) | length > 0
