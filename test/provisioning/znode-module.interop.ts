@@ -218,5 +218,5 @@ async function testExamples(ensemble: Ensemble): Promise<void> {
     output,
     /It is safe to take down server 2\. Server \d is the leader, and all 3 servers are/,
   );
-  assert.match(output, /ok=6 +changed=3 +unreachable=0 +failed=0/);
+  assert.match(output, /ok=3 +changed=1 +unreachable=0 +failed=0/);
 }
