@@ -40,7 +40,7 @@ export class PicketBuild {
     return JSON.parse(fs.readFileSync(path.join(this.directory, 'package.json'), 'utf8')).version;
   }
 
-  /** Another commit or the last release's version, with the same Node.js. It is built on first use. */
+  /** Another commit or the last release, with the same Node.js. It is built on first use. */
   atCommit(name: string): PicketBuild {
     const commit = name === LAST_RELEASE.version ? LAST_RELEASE.commit : name;
     const args = ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`];
