@@ -1,3 +1,4 @@
+/** A release's tests, helpers and manual, with today's package in place of its own. */
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Release } from '../../../helpers/apache/released.ts';
