@@ -42,11 +42,6 @@ export function isInteger(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
 }
 
-/** The value if it passes `isInteger`, otherwise null. */
-export function integerOf(value: unknown, min?: number, max?: number): number | null {
-  return isInteger(value, min, max) ? value : null;
-}
-
 /** A string, truncated and safe to display. Empty for other types. */
 export function textOf(value: unknown, lengthMax: number): string {
   return typeof value === 'string' ? replaceControlCharacters(value.slice(0, lengthMax)) : '';

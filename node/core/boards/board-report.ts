@@ -42,7 +42,7 @@ export interface BoardReport extends BoardDetails {
   readonly asksToGo: boolean;
   /** Halts announced by dying gasps, relayed because a new leader may have missed them. */
   readonly ends: readonly BoardHalt[];
-  /** Absent before version 0.3.0. */
+  /** Absent from a server without a sampler, as in the simulator. */
   readonly stats?: ServerStats;
   /** Absent without `picket.voters`. */
   readonly voting?: VotingReport;
