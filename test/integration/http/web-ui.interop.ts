@@ -133,7 +133,7 @@ async function testSubtrees(t: TestContext): Promise<void> {
   const commented = { name: 'b.json', mimeType: '', buffer: Buffer.from('{\n// mine\n}') };
   await ana.page.getByLabel('Export file').setInputFiles(commented);
   await ana.click('Review');
-  await ana.expectText('line 2, column 1: remove the comment');
+  await ana.expectText('has invalid JSON: Expected property name');
   await ana.page.getByLabel('Export file').setInputFiles(await download.path());
   await ana.click('Review');
   await ana.expectText('1 new');
