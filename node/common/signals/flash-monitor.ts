@@ -6,12 +6,12 @@
 import os from 'node:os';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
+import { formatBytes } from '../../core/quantities.ts';
 import { type FlashDevice, readFlashDevice } from './flash-device.ts';
 import {
   ASSUMED_REWRITES,
   estimateWear,
   type FlashConfig,
-  formatBytes,
   formatDays,
   type WearEstimate,
 } from './flash-wear.ts';

@@ -64,18 +64,6 @@ function dailyBudget({ dailyBudgetMb }: FlashConfig, ratedBytes: number | null):
   return ratedBytes === null ? null : ratedBytes / (BUDGET_YEARS * DAYS_PER_YEAR);
 }
 
-/** Formats a size, for example `1.2 GB`. */
-export function formatBytes(bytes: number): string {
-  const units = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB'];
-  let value = bytes;
-  let unit = 0;
-  while (value >= 999.5 && unit < units.length - 1) {
-    value /= 1000;
-    unit += 1;
-  }
-  return `${value >= 10 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`;
-}
-
 export function formatDays(days: number): string {
   const years = days / DAYS_PER_YEAR;
   if (years > 100) return 'more than 100 years';

@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { listOrEmpty, statOf } from '../../common/formats/optional-files.ts';
-import { formatBytes } from '../../common/signals/flash-wear.ts';
+import { formatBytes } from '../../core/quantities.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { accessErrorCode } from '../../storage/log/denied-access.ts';
 import { StorageError } from '../../storage/log/errors.ts';

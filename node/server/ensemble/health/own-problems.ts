@@ -1,9 +1,9 @@
 /** The problems that one server can find without asking another. */
 
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
-import { formatBytes } from '../../../common/signals/flash-wear.ts';
 import { formatAge } from '../../../core/boards/board-format.ts';
 import { type Finding, type Findings, finding } from '../../../core/boards/finding.ts';
+import { formatBytes } from '../../../core/quantities.ts';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { findProblems } from './problems.ts';
 

@@ -3,7 +3,6 @@
 import { boardCommand, run, settingRemedy } from '../../../common/config/remedies.ts';
 import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { remedyForFault } from '../../../common/signals/fault-remedies.ts';
-import { formatBytes } from '../../../common/signals/flash-wear.ts';
 import { explainVolatileStorage } from '../../../core/boards/board-format.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../../core/boards/failover-risks.ts';
@@ -16,6 +15,7 @@ import {
   formatExpiry,
   isExpiring,
 } from '../../../core/certificate-expiry.ts';
+import { formatBytes } from '../../../core/quantities.ts';
 import { groupByValue, type Reports, siteOf } from './reports.ts';
 
 const TREE_WARNING_SHARE = 0.8;

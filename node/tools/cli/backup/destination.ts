@@ -1,6 +1,7 @@
 /** Validates the destination of a backup, and decides how much space must stay free there. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { formatBinaryBytes } from '../../../core/quantities.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { findDeviceNumber } from '../../../storage/log/file-system.ts';
@@ -94,11 +95,9 @@ export class Destination {
     if (missingBytes <= 0) return;
     if (this.snapshots !== null && releaseKeptIfEnough(new OsDisk(), this.snapshots, missingBytes))
       return warn(RELEASED_HISTORY);
-    const size = (bytes: number): string =>
-      bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${(bytes / MIB).toFixed(1)} MiB`;
     throw new NoSpaceError(
-      `${this.directory} has ${size(bavail * bsize)} free, but the backup needs ` +
-        `${size(remainingBytes)} and must leave ${size(reserveBytes)}`,
+      `${this.directory} has ${formatBinaryBytes(bavail * bsize)} free, but the backup needs ` +
+        `${formatBinaryBytes(remainingBytes)} and must leave ${formatBinaryBytes(reserveBytes)}`,
       ExitCode.snapshotIo,
       'Free up space. Old backups are deleted only after a new one is verified',
     );

@@ -3,6 +3,7 @@
 import { formatHeartbeatTimeout } from '../../../core/boards/board-format.ts';
 import type { Finding } from '../../../core/boards/finding.ts';
 import { printable } from '../../../core/printable.ts';
+import { pluralize } from '../../../core/quantities.ts';
 import { formatReading } from '../board/board-text.ts';
 import { formatTable } from '../common/table-lines.ts';
 import type { SensorSource } from './board-findings.ts';
@@ -37,7 +38,7 @@ export function reportLines(report: DoctorReport): string[] {
 function formatHeadline(findings: readonly Finding[]): string {
   const counts = (['error', 'warning'] as const).flatMap((severity) => {
     const { length } = findings.filter((it) => it.severity === severity);
-    return length === 0 ? [] : [`${length} ${severity}${length === 1 ? '' : 's'}`];
+    return length === 0 ? [] : [pluralize(length, severity)];
   });
   if (counts.length === 0) return 'No problems found.';
   const hasMultipleErrors = findings[1]?.severity === 'error';

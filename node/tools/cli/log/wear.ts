@@ -7,10 +7,10 @@ import type { FlashDevice } from '../../../common/signals/flash-device.ts';
 import type { JournalTotals } from '../../../common/signals/flash-monitor.ts';
 import {
   ASSUMED_REWRITES,
-  formatBytes,
   formatDays,
   type WearEstimate,
 } from '../../../common/signals/flash-wear.ts';
+import { formatBytes } from '../../../core/quantities.ts';
 import {
   isUnreadable,
   readLiveSegment,

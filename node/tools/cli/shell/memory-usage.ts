@@ -3,13 +3,14 @@
  * znodes or watches is reached. Picket reports the details through the four-letter word `room`;
  * ZooKeeper does not.
  */
+
 import { sendFourLetterWord } from '../../../client/session/four-letter-word.ts';
 import type { Dial } from '../../../client/session/transport.ts';
+import { formatBinaryBytes } from '../../../core/quantities.ts';
 import { CliError } from './cli-error.ts';
 import type { Command } from './command.ts';
 
 const TIMEOUT_MS = 3000;
-const MIB = 1024 * 1024;
 
 interface MemoryUsage {
   /** Human-readable description of the leader. */
@@ -58,10 +59,10 @@ export function parseMemoryUsage(response: string, server: string): MemoryUsage 
 
 export function explainTreeLimit(usage: MemoryUsage): string {
   const { leader, isLeader, treeBytes, treeBytesMax } = usage;
-  const limit = isLeader ? ` of ${formatSize(treeBytesMax)}` : '';
+  const limit = isLeader ? ` of ${formatBinaryBytes(treeBytesMax)}` : '';
   return (
     `The tree is full: ${leader} rejects writes that enlarge it. The tree uses ` +
-    `${formatSize(treeBytes)}${limit}; delete znodes, or raise picket.tree.bytesMax there ` +
+    `${formatBinaryBytes(treeBytes)}${limit}; delete znodes, or raise picket.tree.bytesMax there ` +
     'and on every other server that can become leader.'
   );
 }
@@ -70,8 +71,8 @@ export function explainWatchLimit(usage: MemoryUsage, server = 'this server'): s
   const { watchBytes, watchBytesMax, clientWatchBytesMax } = usage;
   return (
     'The memory limit for watches is reached: all clients together use ' +
-    `${formatSize(watchBytes)} of ${formatSize(watchBytesMax)} at ${server}, and one ` +
-    `client may use ${formatSize(clientWatchBytesMax)}; remove watches, or raise ` +
+    `${formatBinaryBytes(watchBytes)} of ${formatBinaryBytes(watchBytesMax)} at ${server}, and ` +
+    `one client may use ${formatBinaryBytes(clientWatchBytesMax)}; remove watches, or raise ` +
     'picket.watches.bytesMax there.'
   );
 }
@@ -89,10 +90,12 @@ export const ROOM_COMMAND: Command = {
     if (usage === null)
       throw new CliError(`${server} does not report its memory use: it is not a Picket server`);
     const { leader, isLeader, treeBytes, treeBytesMax, watchBytes, watchBytesMax } = usage;
-    const limit = isLeader ? ` of ${formatSize(treeBytesMax)}` : `; ${leader} enforces the limit`;
-    out(`znodes: ${formatSize(treeBytes)}${limit} (picket.tree.bytesMax)`);
+    const limit = isLeader
+      ? ` of ${formatBinaryBytes(treeBytesMax)}`
+      : `; ${leader} enforces the limit`;
+    out(`znodes: ${formatBinaryBytes(treeBytes)}${limit} (picket.tree.bytesMax)`);
     out(
-      `watches: ${formatSize(watchBytes)} of ${formatSize(watchBytesMax)} ` +
+      `watches: ${formatBinaryBytes(watchBytes)} of ${formatBinaryBytes(watchBytesMax)} ` +
         '(picket.watches.bytesMax)',
     );
   },
@@ -111,6 +114,3 @@ async function queryMemoryUsage(
 }
 
 /** Small sizes are printed in bytes, because tests use small limits. */
-function formatSize(bytes: number): string {
-  return bytes < MIB ? `${bytes} bytes` : `${(bytes / MIB).toFixed(1)} MiB`;
-}

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { SecretFileError } from '../../../common/config/secret-file.ts';
 import { fieldsOf, isInteger, itemsOf, tryParseJson } from '../../../common/formats/json.ts';
 import { readOrEmpty } from '../../../common/formats/optional-files.ts';
+import { pluralize } from '../../../core/quantities.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { describeInodeShortage } from '../../../storage/log/errors.ts';
@@ -19,7 +20,7 @@ import { makePrivateDirectory, PRIVATE_FILE_MODE } from '../../../storage/log/pr
 import { CommandError } from '../../management/command/command-error.ts';
 import { displayPath } from '../../management/command/invocation.ts';
 import { type Login, loadOrCreateLogin } from './login.ts';
-import { killCommand, pluralize, upCommand } from './messages.ts';
+import { killCommand, upCommand } from './messages.ts';
 import { generateZooCfg, majorityOf, type ServerPlan, type UpPlan } from './plan.ts';
 import { alternativeCommand, savePorts } from './ports.ts';
 

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { DEFAULT_BASE } from '../../../common/config/keys/mqtt-base.ts';
 import type { MqttConfig } from '../../../common/config/peer-config.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
+import { pluralize } from '../../../core/quantities.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import { pathToTopic } from '../../../server/mqtt/topics.ts';
 import { exitCodeTable } from '../../../server/runtime/exit-codes.ts';
@@ -141,8 +142,4 @@ function killLeaderHint(
   if (plan.peers.length < 3) return [];
   const child = processes.find(({ server }) => server.sid === leader);
   return child === undefined ? [] : [`Kill the leader     ${killCommand([child.pid], '-9')}`];
-}
-
-export function pluralize(n: number, noun: string): string {
-  return `${n} ${noun}${n === 1 ? '' : 's'}`;
 }

@@ -4,6 +4,7 @@
  * processes on Ctrl-C. It never restarts a server or touches a process that it did not start.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { pluralize } from '../../../core/quantities.ts';
 import { surviveClosedTerminal } from '../../../server/main/signals.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { lockOwner } from '../../../storage/log/lock/lock-file.ts';
@@ -20,7 +21,7 @@ import {
   writeProcessList,
 } from './directory.ts';
 import { checkMqttOptions, queryTopicOwner, warnAboutForeignTopic } from './external-broker.ts';
-import { describeExit, formatBanner, killCommand, pluralize } from './messages.ts';
+import { describeExit, formatBanner, killCommand } from './messages.ts';
 import { EnsembleMonitor, pollServers } from './monitor.ts';
 import { makePlan, SERVERS_DEFAULT, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import { choosePorts } from './ports.ts';

@@ -1,8 +1,8 @@
 /** The `generals` workload: runs the Byzantine generals model with four army sizes. */
 import type { MessageStep } from '../../../core/elections/sequence-diagram.ts';
+import { formatCount, pluralize } from '../../../core/quantities.ts';
 import type { Finding } from '../record.ts';
 import type { Figure } from '../report/figure.ts';
-import { formatCount, pluralize } from '../report/format.ts';
 import type { Workload } from '../workload.ts';
 import {
   type Battle,

@@ -1,8 +1,9 @@
 /** Checks the guarantees of the service registry against the recorded lookups. */
 
+import { pluralize } from '../../../core/quantities.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
+import { formatElapsed, formatRunTime } from '../report/format.ts';
 
 export interface Service {
   readonly name: string;

@@ -4,10 +4,10 @@
  * if they see the same order.
  */
 
+import { formatCount, pluralize } from '../../../core/quantities.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Figure } from '../report/figure.ts';
-import { formatCount, pluralize } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { addClock, append, type ClockEvent, readNewEvents } from './event-log.ts';

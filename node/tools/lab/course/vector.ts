@@ -3,10 +3,11 @@
  * coordination (vector-service.ts). It checks whether the sum of the cells stays constant.
  */
 import type { Prng } from '../../../core/prng.ts';
+import { formatCount, pluralize } from '../../../core/quantities.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Figure } from '../report/figure.ts';
-import { formatCount, formatRunTime, pluralize } from '../report/format.ts';
+import { formatRunTime } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { ClientLoops } from './loops.ts';

@@ -5,6 +5,7 @@ import {
   describeDifference,
   type FormatVote,
 } from '../../../core/elections/vote-diagram.ts';
+import { pluralize } from '../../../core/quantities.ts';
 import {
   isGreaterVote,
   isSameCandidacy,
@@ -16,7 +17,6 @@ import type { CapturedVote } from '../boards/boards.ts';
 import { createFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { SequenceFigure } from '../report/figure.ts';
-import { pluralize } from '../report/format.ts';
 
 export interface ElectionRecord {
   readonly boards: readonly number[];

@@ -1,13 +1,14 @@
 /** Guarantees checked once all faults are repaired, from the boards' trees, journals and logs. */
 import { createHash } from 'node:crypto';
 import type { DataAndStat } from '../../../client/session/zookeeper-client.ts';
+import { pluralize } from '../../../core/quantities.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { Journal } from '../boards/boards.ts';
 import type { FaultKind } from '../boards/faults.ts';
 import { checkJournalsAgree, findCommitted } from '../checkers/journals.ts';
 import type { Finding } from '../record.ts';
-import { BOARD_STATE_LABELS, formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
+import { BOARD_STATE_LABELS, formatElapsed, formatRunTime } from '../report/format.ts';
 import { exitText } from '../run/board-states.ts';
 import { boardsText } from '../run/fault-text.ts';
 import { canOpenSession, LAB_ZNODE, readTree, type Znodes } from '../run/lab-tree.ts';

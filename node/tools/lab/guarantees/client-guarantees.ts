@@ -3,6 +3,8 @@
  * ordering need only that history and the servers' final trees; the other checks also need a
  * journal.
  */
+
+import { formatCount, pluralize } from '../../../core/quantities.ts';
 import type { HistoryEntry } from '../../../core/zab/history.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import { isWrite } from '../checkers/attribution.ts';
@@ -13,7 +15,7 @@ import { ResponseChecker } from '../checkers/responses.ts';
 import { checkWatches } from '../checkers/watches.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import type { Finding } from '../record.ts';
-import { formatCount, formatRunTime, pluralize } from '../report/format.ts';
+import { formatRunTime } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
 import { LAB_ZNODE } from '../run/lab-tree.ts';
 import type { FinalState } from '../workload.ts';

@@ -1,6 +1,7 @@
 /** Derives the verdict on each guarantee, and the outcome of the run, from the findings. */
+
+import { pluralize } from '../../../core/quantities.ts';
 import type { Finding, GuaranteeResult, RunRecord } from '../record.ts';
-import { pluralize } from '../report/format.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { WorkloadResult } from '../workload.ts';
 import { untestedFinding } from './findings.ts';

@@ -1,8 +1,10 @@
 /** Guarantees about the behavior of clients and boards during a fault, checked from the record. */
+
+import { pluralize } from '../../../core/quantities.ts';
 import { type FaultKind, sidsOf } from '../boards/faults.ts';
 import { computeWiring, isLinkUp } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
-import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
+import { formatElapsed, formatRunTime } from '../report/format.ts';
 import { majorityLosses } from '../report/spans.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { InjectedFault } from '../run/injected-fault.ts';

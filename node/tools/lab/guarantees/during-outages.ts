@@ -2,9 +2,11 @@
  * The guarantees about faults in an open-ended scenario, where the observed outages are the faults.
  * With a majority online, the ensemble must go on; without one, it must stop.
  */
+
+import { pluralize } from '../../../core/quantities.ts';
 import type { Finding } from '../record.ts';
 import { formatPeriod } from '../report/answers.ts';
-import { formatElapsed, pluralize, toSentence } from '../report/format.ts';
+import { formatElapsed, toSentence } from '../report/format.ts';
 import { eventsOf } from '../report/spans.ts';
 import { RETURN_LAG_MS } from '../run/board-states.ts';
 import { boardsText } from '../run/fault-text.ts';

@@ -1,6 +1,8 @@
 /** Counts the elections of a run by their epochs, which includes those between two polls. */
+
+import { pluralize } from '../../../core/quantities.ts';
 import type { Finding } from '../record.ts';
-import { formatRunTime, pluralize } from '../report/format.ts';
+import { formatRunTime } from '../report/format.ts';
 import { eventsOf } from '../report/spans.ts';
 import type { RunState } from '../run/run-state.ts';
 import { parseElectionLimit } from './catalog.ts';

@@ -2,6 +2,8 @@
  * Answers four standard questions about a run from its record. The HTML report opens with these
  * answers, and the terminal output ends with their headlines.
  */
+
+import { pluralize } from '../../../core/quantities.ts';
 import type { RunRecord } from '../record.ts';
 import { describeEvent, isUnrequestedExit } from './event-text.ts';
 import {
@@ -9,7 +11,6 @@ import {
   capitalize,
   formatElapsed,
   formatRunTime,
-  pluralize,
   type Tone,
   toSentence,
 } from './format.ts';

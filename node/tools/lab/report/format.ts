@@ -1,4 +1,6 @@
 /** Formats times, numbers and states consistently for the terminal and the HTML report. */
+
+import { pluralize } from '../../../core/quantities.ts';
 import type { BoardState, GuaranteeResult, RunMetadata, RunRecord } from '../record.ts';
 
 export const BOARD_STATE_LABELS: Readonly<Record<BoardState, string>> = {
@@ -73,14 +75,6 @@ export function formatRunTime(atMs: number): string {
 export function formatElapsed(ms: number): string {
   if (ms >= 999.5) return formatRunTime(ms);
   return `${ms.toFixed(ms < 9.95 ? 1 : 0)} ms`;
-}
-
-export function formatCount(count: number): string {
-  return count.toLocaleString('en-US');
-}
-
-export function pluralize(count: number, noun: string): string {
-  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Sorts `client 2` before `client 10`. */

@@ -3,6 +3,8 @@
  * prior knowledge: the scenario's introduction (`lesson`) and figures come first, then the summary,
  * the evidence and a glossary.
  */
+
+import { formatCount, pluralize } from '../../../core/quantities.ts';
 import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
 import { buildSummaryAnswers, formatPeriod, type SummaryAnswer } from './answers.ts';
 import { renderElections } from './elections-html.ts';
@@ -10,13 +12,11 @@ import { describeEvent, isKeyEvent, toneOf } from './event-text.ts';
 import { renderFigure } from './figure-html.ts';
 import {
   addBoardNames,
-  formatCount,
   formatElapsed,
   formatRunTime,
   guaranteeText,
   OUTCOME_LABELS,
   OUTCOME_TONES,
-  pluralize,
   setupText,
   splitParagraphs,
   toSentence,

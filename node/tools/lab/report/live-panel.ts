@@ -1,7 +1,9 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
+
+import { pluralize } from '../../../core/quantities.ts';
 import type { BoardState, RunEvent, RunMetadata, RunStatus } from '../record.ts';
 import { PHASE_LABELS, stateText } from './event-text.ts';
-import { boardName, compareNames, formatElapsed, formatRunTime, pluralize } from './format.ts';
+import { boardName, compareNames, formatElapsed, formatRunTime } from './format.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type RunHistory } from './spans.ts';
 import type { Style, StyledText, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';

@@ -1,8 +1,10 @@
 /** The report's timeline: faults, leaders, boards, clients and writes on one time axis. */
+
+import { formatCount } from '../../../core/quantities.ts';
 import type { BoardMetadata, RunRecord } from '../record.ts';
 import { formatPeriod } from './answers.ts';
 import { describeEvent, stateText } from './event-text.ts';
-import { addBoardNames, BOARD_STATE_LABELS, formatCount, formatElapsed } from './format.ts';
+import { addBoardNames, BOARD_STATE_LABELS, formatElapsed } from './format.ts';
 import { type Content, type Html, html, percent } from './html.ts';
 import {
   boardSpans,

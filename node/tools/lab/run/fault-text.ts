@@ -1,6 +1,8 @@
 /** Describes faults and repairs for the terminal and the report. */
+
+import { pluralize } from '../../../core/quantities.ts';
 import { type Fault, sidsOf } from '../boards/faults.ts';
-import { capitalize, formatElapsed, pluralize } from '../report/format.ts';
+import { capitalize, formatElapsed } from '../report/format.ts';
 
 const LIST_FORMAT = new Intl.ListFormat('en-GB');
 

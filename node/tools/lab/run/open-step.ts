@@ -1,9 +1,10 @@
 /** The step of an open-ended scenario: waits while people cause faults, and narrates the writes. */
 import process from 'node:process';
+import { formatCount } from '../../../core/quantities.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { BoardEvent } from '../boards/boards.ts';
 import type { RunListener } from '../record.ts';
-import { formatCount, formatElapsed } from '../report/format.ts';
+import { formatElapsed } from '../report/format.ts';
 import { spanOf } from '../report/waits.ts';
 import { RETURN_LAG_MS } from './board-states.ts';
 import { boardsText } from './fault-text.ts';

@@ -3,10 +3,11 @@
  * and the loss of the majority, whatever caused it.
  */
 
+import { pluralize } from '../../../core/quantities.ts';
 import type { Boards } from '../boards/boards.ts';
 import { OUTAGES } from '../boards/faults.ts';
 import { votersOf } from '../guarantees/observations.ts';
-import { BOARD_STATE_LABELS, capitalize, formatElapsed, pluralize } from '../report/format.ts';
+import { BOARD_STATE_LABELS, capitalize, formatElapsed } from '../report/format.ts';
 import { eventsOf } from '../report/spans.ts';
 import { spanOf } from '../report/waits.ts';
 import type { Scenario } from '../scenario/scenario.ts';

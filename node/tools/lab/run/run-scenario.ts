@@ -3,6 +3,7 @@
  * and checks the guarantees. The boards are always closed afterward.
  */
 import { setMaxListeners } from 'node:events';
+import { formatCount } from '../../../core/quantities.ts';
 import {
   type Board,
   type BoardEvent,
@@ -21,7 +22,7 @@ import { checkOutageGuarantees, summarizeOutages } from '../guarantees/during-ou
 import { awaitEpoch } from '../guarantees/elections.ts';
 import { logLines } from '../guarantees/findings.ts';
 import type { Phase, RunMetadata, RunRecord } from '../record.ts';
-import { boardName, formatCount, formatElapsed, toSentence } from '../report/format.ts';
+import { boardName, formatElapsed, toSentence } from '../report/format.ts';
 import { expandSteps, type PlannedStep } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { DOMAIN } from '../scenario/targets.ts';

@@ -5,11 +5,8 @@ import path from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
 import { type FlashDevice, readFlashDevice } from '../../../../node/common/signals/flash-device.ts';
 import { FlashMonitor } from '../../../../node/common/signals/flash-monitor.ts';
-import {
-  estimateWear,
-  formatBytes,
-  formatDays,
-} from '../../../../node/common/signals/flash-wear.ts';
+import { estimateWear, formatDays } from '../../../../node/common/signals/flash-wear.ts';
+import { formatBytes } from '../../../../node/core/quantities.ts';
 import { OsDisk, writtenBytes } from '../../../../node/storage/log/os-disk.ts';
 import { ManualTimers } from '../../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../../helpers/system/recording-log.ts';

@@ -1,8 +1,9 @@
 /** The state of the MQTT bridge. Only the leader publishes, so its report is preferred. */
 import type { VNode } from 'preact';
 import { type BridgeReport, describeRetained } from '../../../../../core/bridge-report.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import type { BoardsResponse } from '../../api-types.ts';
-import { pluralize, toSentence } from '../parts/format.ts';
+import { toSentence } from '../parts/format.ts';
 
 const LABELS: Readonly<Record<BridgeReport['state'], readonly [text: string, tone: string]>> = {
   publishing: ['Publishing', 'good'],

@@ -1,8 +1,8 @@
 /** A lock, election or semaphore with its holders, and its waiters in order. */
 import type { VNode } from 'preact';
 import { printable } from '../../../../../core/printable.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import type { Contender, Lock } from '../../api-types.ts';
-import { pluralize } from '../parts/format.ts';
 import { SessionLink } from '../parts/session-link.tsx';
 import { Ago } from '../parts/time.tsx';
 import { linkTo } from '../route.ts';

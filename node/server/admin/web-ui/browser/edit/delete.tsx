@@ -2,13 +2,13 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import { parentOf } from '../../../../../core/tree/path.ts';
 import type { DeleteResponse, SubtreeCount } from '../../api-types.ts';
 import { refresh, remove } from '../api.ts';
 import { Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { Field } from '../parts/fields.tsx';
-import { pluralize } from '../parts/format.ts';
 import { PathList } from '../parts/path-list.tsx';
 import { linkTo } from '../route.ts';
 import { offerUndo } from './undo-offer.tsx';

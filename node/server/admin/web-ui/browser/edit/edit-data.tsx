@@ -1,6 +1,7 @@
 /** The data editor: saves only if the version is unchanged, and keeps the input on a conflict. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { formatBytes } from '../../../../../core/quantities.ts';
 import { errorMessage } from '../../../../../core/system-error.ts';
 import type { Content, ZnodeResponse } from '../../api-types.ts';
 import { decodeText } from '../../content.ts';
@@ -13,7 +14,6 @@ import { Diff } from '../data/diff.tsx';
 import { Form, finishDialog, useUnsaved } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { FileField, TextField } from '../parts/fields.tsx';
-import { sizeText } from '../parts/format.ts';
 
 export function EditData({ path }: { readonly path: string }): VNode {
   const result = useFetch<ZnodeResponse>('znode', { path });
@@ -42,7 +42,7 @@ function Editor({
       return setDraft({ base64: encodeBase64(bytes === stored ? input : await gzip(input)) });
     }
     if (file.size > WEB_UI_LIMITS.subtreeBytesMax) {
-      throw new Error(`A file of ${sizeText(file.size)} is too large for a znode`);
+      throw new Error(`A file of ${formatBytes(file.size)} is too large for a znode`);
     }
     setDraft({ base64: encodeBase64(await readAll(file)) });
   };

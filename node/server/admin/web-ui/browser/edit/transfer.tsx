@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { formatBytes, pluralize } from '../../../../../core/quantities.ts';
 import { errorMessage } from '../../../../../core/system-error.ts';
 import { nameOf } from '../../../../../core/tree/path.ts';
 import type { Export, ImportPlan } from '../../api-types.ts';
@@ -11,7 +12,6 @@ import { download } from '../data/bytes.ts';
 import { closeDialog, Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { FileField } from '../parts/fields.tsx';
-import { pluralize, sizeText } from '../parts/format.ts';
 import { PathList } from '../parts/path-list.tsx';
 
 export function ExportSubtree({ path }: { readonly path: string }): VNode {
@@ -76,7 +76,7 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
 async function readJsonFile(file: File): Promise<unknown> {
   // The factor allows for indentation, which is not uploaded. The server enforces the exact limit.
   if (file.size > 4 * WEB_UI_LIMITS.subtreeBytesMax) {
-    throw new Error(`A file of ${sizeText(file.size)} is too large: import it in parts`);
+    throw new Error(`A file of ${formatBytes(file.size)} is too large: import it in parts`);
   }
   const bytes = await file.arrayBuffer();
   let text = '';

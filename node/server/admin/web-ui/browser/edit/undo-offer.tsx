@@ -3,11 +3,11 @@ import { signal } from '@preact/signals';
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { currentUser, put } from '../api.ts';
 import { announceChange } from '../parts/dialog.tsx';
 import { ErrorNote } from '../parts/fetch.tsx';
-import { pluralize } from '../parts/format.ts';
 import { linkTo } from '../route.ts';
 
 interface Offer {

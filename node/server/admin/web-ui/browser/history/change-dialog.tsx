@@ -1,12 +1,13 @@
 /** The dialog that shows one change as a diff, with an undo button. */
 import type { VNode } from 'preact';
+import { pluralize } from '../../../../../core/quantities.ts';
 import type { ChangeDetail } from '../../api-types.ts';
 import { currentUser, put, refresh } from '../api.ts';
 import { Diff } from '../data/diff.tsx';
 import { unrestoredText } from '../edit/undo-offer.tsx';
 import { Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
-import { pluralize, toSentence } from '../parts/format.ts';
+import { toSentence } from '../parts/format.ts';
 import { promptLogin } from '../parts/login.tsx';
 import { PathList } from '../parts/path-list.tsx';
 import { SessionLink } from '../parts/session-link.tsx';

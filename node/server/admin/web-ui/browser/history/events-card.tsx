@@ -1,11 +1,12 @@
 /** This server's recent faults, elections and warnings, and its refused logins and connections. */
 import type { VNode } from 'preact';
 import { printable } from '../../../../../core/printable.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import type { PeerEvent, RefusalGroup } from '../../../events/peer-event.ts';
 import type { EventsResponse } from '../../api-types.ts';
 import { eventSerial } from '../live.ts';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
-import { pluralize, toSentence } from '../parts/format.ts';
+import { toSentence } from '../parts/format.ts';
 import { promptLogin } from '../parts/login.tsx';
 import { Ago, clockTime } from '../parts/time.tsx';
 import { electionOpener } from './election-dialog.tsx';

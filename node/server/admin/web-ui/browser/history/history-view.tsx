@@ -2,12 +2,12 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import type { ChangeKind, Changes } from '../../api-types.ts';
 import { changedPaths, newestChange, useLive } from '../live.ts';
 import { openDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { Filter } from '../parts/filter.tsx';
-import { pluralize } from '../parts/format.ts';
 import { FreshnessIndicator } from '../parts/freshness.tsx';
 import { RowList } from '../parts/row-list.tsx';
 import { Ago, dayAndClockTime } from '../parts/time.tsx';

@@ -2,13 +2,14 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import { nameOf } from '../../../../../core/tree/path.ts';
 import type { RegistryElement } from '../../../../isos/api-types.ts';
 import type { Services } from '../../api-types.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { usePoll } from '../clients/poll.ts';
 import { VERBATIM } from '../parts/fields.tsx';
-import { pluralize, toSentence } from '../parts/format.ts';
+import { toSentence } from '../parts/format.ts';
 import { linkTo } from '../route.ts';
 import { subscribe } from '../stream.ts';
 import { Lifetime, Metadata } from './instance-details.tsx';

@@ -1,6 +1,7 @@
 /** A paginated list of a znode's children with their values, and the dialog that adds one. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { pluralize } from '../../../../../core/quantities.ts';
 import { Perms } from '../../../../../core/tree/acl/acl.ts';
 import { childPath, nameOf } from '../../../../../core/tree/path.ts';
 import type { ZnodeResponse } from '../../api-types.ts';
@@ -8,7 +9,6 @@ import { put } from '../api.ts';
 import { Form, finishDialog, useUnsaved } from '../parts/dialog.tsx';
 import { Loaded } from '../parts/fetch.tsx';
 import { Field, TextField } from '../parts/fields.tsx';
-import { pluralize } from '../parts/format.ts';
 import { WriteActionButton } from '../parts/login.tsx';
 import type { ChildPages } from './child-pages.ts';
 import { isFollowing } from './follow.tsx';

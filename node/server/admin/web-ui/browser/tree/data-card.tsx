@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { printableLines } from '../../../../../core/printable.ts';
+import { formatBytes } from '../../../../../core/quantities.ts';
 import { Perms } from '../../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../../core/tree/path.ts';
 import type { ZnodeResponse } from '../../api-types.ts';
@@ -10,7 +11,6 @@ import { type Bytes, download } from '../data/bytes.ts';
 import { hexDump, indentJson } from '../data/data-format.ts';
 import { type Decompressed, useDecompressed } from '../data/decompress.ts';
 import { EditData } from '../edit/edit-data.tsx';
-import { sizeText } from '../parts/format.ts';
 import { WriteActionButton } from '../parts/login.tsx';
 
 /** Larger text takes seconds to render on a phone. */
@@ -64,7 +64,7 @@ function Data({ stored, bytes, name }: Decompressed & { readonly name: string })
           ))}
         </span>
         <button type="button" class="link" onClick={() => download(name, stored)}>
-          Download {sizeText(stored.length)}
+          Download {formatBytes(stored.length)}
         </button>
       </div>
     </>

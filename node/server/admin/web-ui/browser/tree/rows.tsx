@@ -2,10 +2,11 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { formatBytes, pluralize } from '../../../../../core/quantities.ts';
 import type { Row } from '../../api-types.ts';
 import { findText } from '../../content.ts';
 import { changedPaths } from '../live.ts';
-import { pluralize, shortenName, sizeText } from '../parts/format.ts';
+import { shortenName } from '../parts/format.ts';
 import { RowList } from '../parts/row-list.tsx';
 import { linkTo } from '../route.ts';
 
@@ -89,5 +90,5 @@ function summarize(stat: Row['stat']): string {
   if (stat === null) return 'no access';
   if (stat.children > 0) return pluralize(stat.children, 'child', 'children');
   if (stat.isEphemeral) return 'ephemeral';
-  return stat.bytes === 0 ? 'empty' : sizeText(stat.bytes);
+  return stat.bytes === 0 ? 'empty' : formatBytes(stat.bytes);
 }

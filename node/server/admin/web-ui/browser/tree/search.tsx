@@ -2,11 +2,11 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../../core/printable.ts';
+import { pluralize } from '../../../../../core/quantities.ts';
 import { validatePath } from '../../../../../core/tree/path.ts';
 import type { Rows } from '../../api-types.ts';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { VERBATIM } from '../parts/fields.tsx';
-import { pluralize } from '../parts/format.ts';
 import { StaleTreeWarning } from '../parts/freshness.tsx';
 import { linkTo } from '../route.ts';
 import { ZnodeRows } from './rows.tsx';
