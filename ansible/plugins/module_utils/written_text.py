@@ -12,8 +12,9 @@ _ZEROS = ('zero bytes',
           'it may be UTF-16 without a byte-order mark: remove them, or save it as UTF-8')
 _NOT_UTF8 = ('text that is not UTF-8',
              'save it as UTF-8, or convert it with iconv -f latin1 -t utf-8')
+_NOT_AS_MARKED = (_NOT_UTF8[0], 'retype it in an editor, and save it as UTF-8')
 _NOT_UTF16 = ('text that is not UTF-16',
-              'if it was appended with >>, retype it in an editor, and end it with a line break')
+              'it may be cut off, or appended with >>: retype it in an editor, with a line break')
 
 
 class Undecodable(ValueError):
@@ -33,9 +34,10 @@ def decode(data: bytes) -> str:
         if len(data) % 2 or (ends_in_bytes and not text.endswith('\n')):
             _refuse_at(text, len(text), _NOT_UTF16)
     elif decoded.encode() != data:
-        _refuse_at(significant, significant.find('\ufffd'), _NOT_UTF8)
+        reason = _NOT_AS_MARKED if '\ufeff' in decoded else _NOT_UTF8
+        _refuse_at(significant, significant.find('\ufffd'), reason)
         if not significant.isascii():
-            _refuse_at(text, text.find('\ufffd'), _NOT_UTF8)
+            _refuse_at(text, text.find('\ufffd'), reason)
     return text
 
 

@@ -19,7 +19,8 @@ class WrittenText(unittest.TestCase):
                 if 'text' in each:
                     self.assertEqual(former.read_config(file.name), each['text'])
                     continue
-                with self.assertRaisesRegex(system.Failure, f'^{file.name} has {each["error"]}; '):
+                message = f'^{file.name} has {each["error"]}[; ]'
+                with self.assertRaisesRegex(system.Failure, message):
                     former.read_config(file.name)
 
     def test_a_myid_that_does_not_decode_is_not_taken_for_a_missing_one(self):
