@@ -80,7 +80,7 @@ The manual:
   program.commandsGroup('Getting started:');
   addUpCommand(program, setExitCode);
 
-  addQueryCommand(program, 'status', 'any servers of the ensemble')
+  addQueryCommand(program, 'status', 'any servers of the ensemble, or PICKET_SERVER')
     .description('show the health of an ensemble and its boards')
     .option('--facts', "also show each board's model, memory, disks and network", false)
     .addOption(new Option('--history', 'show past elections, faults and stops').conflicts('facts'))
@@ -298,7 +298,7 @@ function addPowerOptions(command: Command): Command {
 }
 
 function addBenchOptions(command: Command): Command {
-  command.addOption(serverOption('servers to benchmark'));
+  command.addOption(serverOption('servers to benchmark, or PICKET_SERVER'));
   return addConnectionOptions(command, ['board', 'tls', 'login'])
     .description('benchmark a running ensemble')
     .argument('[load...]', 'write, create, read, mixed or watch (default: all)')

@@ -46,6 +46,11 @@ test('cli, status and bench use the variable, unless --server is given', async (
   assert.doesNotMatch(output, /127\.0\.0\.1:2\b/);
 });
 
+test('an error in the variable names the variable', async () => {
+  const env = { ...process.env, PICKET_SERVER: '127.0.0.1:99999' };
+  assert.match((await runPicket(['status'], { env })).stderr, /PICKET_SERVER: .*port/);
+});
+
 test('--config outranks the variable, and the warning comes first, on standard error', async () => {
   const file = path.join(tempDir(), 'zoo.cfg');
   fs.writeFileSync(file, 'clientPort=1\nclientPortAddress=127.0.0.1\n');

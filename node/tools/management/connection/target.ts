@@ -225,6 +225,8 @@ function parseHosts(server: string): readonly HostPort[] {
   try {
     return parseConnectString(server).hosts;
   } catch (error) {
-    throw new CommandError(`--server: ${errorMessage(error)}`);
+    const { PICKET_SERVER } = process.env;
+    const source = server === PICKET_SERVER ? 'PICKET_SERVER' : '--server';
+    throw new CommandError(`${source}: ${errorMessage(error)}`);
   }
 }
