@@ -125,7 +125,18 @@ export function serverLinesRemedy(site: Site): Remedy {
     : run(boardCommand(site, 'restart'), 'use the same server.N lines everywhere, and then run');
 }
 
-export function upgradeRemedy(site: Site): Remedy {
+/** Whether a server's software, such as `Picket 1.2.3`, cannot run beside this version. */
+export function isTooOld(software: string): boolean {
+  if (!software.startsWith('Picket ')) return false;
+  return software.localeCompare('Picket 0.8.0', 'en', { numeric: true }) < 0;
+}
+
+/** `running` is the software of the servers. */
+export function upgradeRemedy(site: Site, running: readonly string[]): Remedy {
+  if (running.some(isTooOld)) {
+    const topic = helpCommand('operate/upgrading#from-a-release-before-080');
+    return new Remedy(`stop all servers, install the new version, and start them: see ${topic}`);
+  }
   return site.installation === 'ansible'
     ? run(playbookCommand('upgrade'))
     : run(boardCommand(site, 'restart'), 'install the new version on each board, and run there');

@@ -4,6 +4,7 @@ import { NOT_SET, SET } from '../../../common/config/config-text.ts';
 import { hasTrait } from '../../../common/config/keys/key-traits.ts';
 import {
   boardCommand,
+  isTooOld,
   playbookCommand,
   run,
   settingRemedy,
@@ -41,7 +42,9 @@ export function* settingProblems(reports: Reports): Findings {
   const { software, site } = reports;
   if (!differs(software)) return;
   const text = `the servers run different versions: ${describe(software)}`;
-  yield finding('warning', 'versions-differ', text, upgradeRemedy(site));
+  const running = [...software.values()];
+  const severity = running.some(isTooOld) ? 'error' : 'warning';
+  yield finding(severity, 'versions-differ', text, upgradeRemedy(site, running));
 }
 
 function* valueProblems(reports: Reports): Findings {

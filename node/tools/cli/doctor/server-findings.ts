@@ -64,7 +64,7 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
   );
   if (running !== undefined && running !== installed && isUniform) {
     const text = `the server runs ${running}, but this command is from ${installed}`;
-    yield finding('warning', 'versions-differ', text, upgradeRemedy(config));
+    yield finding('warning', 'versions-differ', text, upgradeRemedy(config, [running]));
   }
   yield* agentFindings(local);
   const { own } = survey;

@@ -1,6 +1,7 @@
 /** Finds out, before a server is stopped, whether the installed version would start. */
 import { ConfigError, formatProblem } from '../../../common/config/config-error.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
+import { isTooOld, upgradeRemedy } from '../../../common/config/remedies.ts';
 import { helpCommand } from '../../../common/formats/command-text.ts';
 import { isServingRole } from '../../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../../core/boards/cluster-tls.ts';
@@ -24,9 +25,6 @@ const HARMFUL_CODES: readonly string[] = [
   'port-in-use',
   'key-changed',
 ];
-
-/** The oldest release that can run in one ensemble with this one. */
-const OLDEST_PEER = 'Picket 0.8.0';
 
 /** Throws CommandError. `acceptsRisk` turns the findings that are not certain into warnings. */
 export async function checkRestart(board: LocalBoard, acceptsRisk: boolean): Promise<void> {
@@ -52,12 +50,9 @@ export async function checkRestart(board: LocalBoard, acceptsRisk: boolean): Pro
 
 async function findVersionConflict(board: LocalBoard): Promise<string[]> {
   const running = softwareOf(await queryOwnPort(board).catch(() => undefined));
-  if (!running?.startsWith('Picket')) return [];
-  if (running.localeCompare(OLDEST_PEER, 'en', { numeric: true }) >= 0) return [];
-  return [
-    `it runs ${running}, and this version needs peers with ${OLDEST_PEER} or later; stop all ` +
-      `servers, then start them: see ${helpCommand('operate/upgrading#from-a-release-before-080')}`,
-  ];
+  if (running === undefined || !isTooOld(running)) return [];
+  const remedy = upgradeRemedy(board.config, [running]);
+  return [`it runs ${running}, which cannot run beside this version; ${remedy}`];
 }
 
 /** Only adjacent stages of cluster TLS work together. */

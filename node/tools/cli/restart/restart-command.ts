@@ -2,6 +2,7 @@
 import process from 'node:process';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { picket } from '../../../common/formats/command-text.ts';
+import { softwareOf } from '../../../server/ensemble/query-server.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
 import { describeReplacement, wasNeverSetUp } from '../../management/board/new-card.ts';
@@ -10,7 +11,7 @@ import { askYesOrNo } from '../../management/command/ask.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { print, warn } from '../../management/command/report.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
-import { packageVersion } from '../../management/package-files.ts';
+import { queryOwnPort } from '../../management/members/ensemble-state.ts';
 import { type RestartOptions, safeRestart } from './safe-restart.ts';
 
 export function runRestart(file: string, options: RestartOptions): Promise<number> {
@@ -29,7 +30,8 @@ export function runRestart(file: string, options: RestartOptions): Promise<numbe
       const problem = 'the server has restarted, but the ensemble still has no leader';
       throw new CommandError(problem, ExitCode.noQuorum, `Run ${picket('status')}`);
     }
-    print(`The server is serving, with Picket ${packageVersion()}.`);
+    const software = softwareOf(await queryOwnPort(board));
+    print(`The server is serving${software === undefined ? '' : `, with ${software}`}.`);
     return ExitCode.ok;
   });
 }

@@ -145,3 +145,17 @@ test('an obstacle keeps its steps, and one without a command keeps its text', ()
     ['on the board of server 3, wait', undefined],
   ]);
 });
+
+test('a server before 0.8.0 is an error, which a rolling restart does not fix', () => {
+  const findingBeside = (release: string) => {
+    const versionOf = (it: string): Fields => ({ version: `3.9.5-picket-${it}, built on 2027` });
+    return judge(assessOf(versionOf('0.10.0'), { 3: versionOf(release) })).findings[0];
+  };
+  const [old, last] = [findingBeside('0.7.0'), findingBeside('0.8.0')];
+  assert.deepEqual(
+    [old?.code, old?.severity, last?.severity],
+    ['versions-differ', 'error', 'warning'],
+  );
+  assert.match(old?.remedy ?? '', /^stop all servers/);
+  assert.match(last?.remedy ?? '', /restart/);
+});
