@@ -12,7 +12,8 @@ _ZEROS = ('zero bytes',
           'it may be UTF-16 without a byte-order mark: remove them, or save it as UTF-8')
 _NOT_UTF8 = ('text that is not UTF-8',
              'save it as UTF-8, or convert it with iconv -f latin1 -t utf-8')
-_NOT_AS_MARKED = (_NOT_UTF8[0], 'retype it in an editor, and save it as UTF-8')
+_MIXED = (_NOT_UTF8[0], 'retype it, because other parts are UTF-8, and check that paths and '
+                        'passwords are those in use')
 _NOT_UTF16 = ('text that is not UTF-16',
               'it may be cut off, or appended with >>: retype it in an editor, with a line break')
 
@@ -34,7 +35,7 @@ def decode(data: bytes) -> str:
         if len(data) % 2 or (ends_in_bytes and not text.endswith('\n')):
             _refuse_at(text, len(text), _NOT_UTF16)
     elif decoded.encode() != data:
-        reason = _NOT_AS_MARKED if '\ufeff' in decoded else _NOT_UTF8
+        reason = _NOT_UTF8 if decoded.replace('\ufffd', '').isascii() else _MIXED
         _refuse_at(significant, significant.find('\ufffd'), reason)
         if not significant.isascii():
             _refuse_at(text, text.find('\ufffd'), reason)

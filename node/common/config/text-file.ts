@@ -21,8 +21,11 @@ const NOT_UTF8 = [
   'text that is not UTF-8',
   'save it as UTF-8, or convert it with iconv -f latin1 -t utf-8',
 ] as const;
-/** iconv would turn a byte-order mark into a part of the first key. */
-const NOT_AS_MARKED = [NOT_UTF8[0], 'retype it in an editor, and save it as UTF-8'] as const;
+/** iconv would garble the UTF-8, and turn a byte-order mark into a part of the first key. */
+const MIXED = [
+  NOT_UTF8[0],
+  'retype it, because other parts are UTF-8, and check that paths and passwords are those in use',
+] as const;
 const NOT_UTF16 = [
   'text that is not UTF-16',
   'it may be cut off, or appended with >>: retype it in an editor, with a line break',
@@ -129,7 +132,7 @@ export function decodeFile(
       refuseAt(text.split('\n').length - 1, NOT_UTF16);
   } else if (!isUtf8(content)) {
     const significant = strip(text);
-    const reason = content.includes('\ufeff') ? NOT_AS_MARKED : NOT_UTF8;
+    const reason = /[^\p{ASCII}\ufffd]/u.test(content.toString()) ? MIXED : NOT_UTF8;
     refuseAt(findLine(significant, '\ufffd'), reason);
     // Beside an invalid comment, the bytes of "ü" may also mean "Ã¼", which is another path.
     if (/\P{ASCII}/u.test(significant)) refuseAt(findLine(text, '\ufffd'), reason);

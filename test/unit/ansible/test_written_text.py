@@ -19,7 +19,7 @@ class WrittenText(unittest.TestCase):
                 if 'text' in each:
                     self.assertEqual(former.read_config(file.name), each['text'])
                     continue
-                message = f'^{file.name} has {each["error"]}[; ]'
+                message = f'^{file.name} has {each["error"]}[;,]'
                 with self.assertRaisesRegex(system.Failure, message):
                     former.read_config(file.name)
 

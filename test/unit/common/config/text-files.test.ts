@@ -45,7 +45,7 @@ for (const { name, hex, text, error } of JSON.parse(readFile('test/fixtures/text
   test(`${name}: ${error ?? 'is read'}`, () => {
     const read = (): string => decodeFile('f', Buffer.from(hex, 'hex'));
     if (error === undefined) assert.equal(read(), text);
-    else assert.throws(read, { message: new RegExp(`^f has ${error}[; ]`) });
+    else assert.throws(read, { message: new RegExp(`^f has ${error}[;,]`) });
   });
 
 test('each file of a configuration is refused with its line, until iconv has converted it', () => {
