@@ -36,7 +36,7 @@ class Installation:
         self.new_keys = [key for key in plan.get('new_keys', ())
                          if board.settings.get(key) != settings.get(key)]
         self.follows_members = plan.get('follows_members', False)
-        self.can_roll_back = plan['can_roll_back']
+        self.can_roll_back = plan.get('can_roll_back', False)
         self.bootstraps = plan.get('bootstraps', False)
         self.data = Data.of(zoo_cfg.settings_of(self.text))
         self.secrets = {path: credentials.key_text(keys[key['mark']], key['version'])
