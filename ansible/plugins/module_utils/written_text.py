@@ -8,8 +8,8 @@ _PLAIN = str.maketrans({
     **{chr(full_width): chr(full_width - 0xfee0) for full_width in range(0xff01, 0xff5f)},
 })
 _COMMENT = re.compile(r'(?ms)^[ \t\f]*[#!][^\n]*|((?:\\.|[^\n])+)')
-_ZEROS = ('zero bytes',
-          'it may be UTF-16 without a byte-order mark: remove them, or save it as UTF-8')
+_ZEROS = ('zero bytes', 'is it the right file? If so, it may be UTF-16 without a byte-order mark: '
+                        'save it as UTF-8, or remove them')
 _NOT_UTF8 = ('text that is not UTF-8',
              'save it as UTF-8, or convert it with iconv -f latin1 -t utf-8')
 _MIXED = (_NOT_UTF8[0], 'retype it, because other parts are UTF-8, and check that paths and '

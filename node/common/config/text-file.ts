@@ -15,7 +15,8 @@ export const DENIED_REASON =
 
 const ZEROS = [
   'zero bytes',
-  'it may be UTF-16 without a byte-order mark: remove them, or save it as UTF-8',
+  'is it the right file? If so, it may be UTF-16 without a byte-order mark: save it as UTF-8, ' +
+    'or remove them',
 ] as const;
 const NOT_UTF8 = [
   'text that is not UTF-8',

@@ -164,7 +164,7 @@ test('a file that is not a configuration is refused', async () => {
   const log = path.join(logDir, 'version-2/log.1');
   await assertRefused(
     ['import', log, '--to', 'x'],
-    /log\.1: dataDir: is not set; specify the server's zoo\.cfg/,
+    /log\.1: has zero bytes .* is it the right file/,
   );
   await assertRefused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
   const args = ['import', fixture.dataDir, '--log-dir', logDir, '--to', 'none.cfg'];
