@@ -63,7 +63,7 @@ test('a watch that exceeds the watch limit is explained', async () => {
   assert.match(err[0] ?? '', /SystemError/);
   assert.match(
     err[1] ?? '',
-    /memory limit for watches is reached.* 32768 bytes; .*picket\.watches\.bytesMax/,
+    /memory limit for watches is reached.* 32 KiB; .*picket\.watches\.bytesMax/,
   );
   assert.equal(await run('config', '-w'), 1);
   assert.match(err[1] ?? '', /memory limit for watches is reached/);

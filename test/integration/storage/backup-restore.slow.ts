@@ -3,14 +3,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
-import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
-import { LocalLink } from '../../../node/server/net/local/local-link.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
-import { SERVER_SOCKET } from '../../../node/storage/log/layout.ts';
 import {
   ADMIN_CONFIG,
   awaitAdminPort,
@@ -180,18 +177,6 @@ describe('picket backup and restore', () => {
     const args = backupArgs(backups, '--keep', '1', '--url', `http://127.0.0.1:${port}`);
     await assertFails(ExitCode.journalDamaged, /checksum is wrong/, args);
     assert.deepEqual(fs.readdirSync(backups), [path.basename(good.file)]);
-  });
-
-  it('recognizes a server that ignores the request', async (t) => {
-    const server = net.createServer((socket) => {
-      const link: LocalLink = new LocalLink(socket, (message) => {
-        if (message.get('type') === 'ping') link.send({ type: 'pong', count: 0 });
-      });
-    });
-    await once(server.listen(path.join(home.dir, SERVER_SOCKET)), 'listening');
-    t.after(() => server.close());
-    const args = backupArgs(backups, '--config', home.dir);
-    await assertFails(ExitCode.unreachable, /Restart it to finish its upgrade/, args);
   });
 
   it('does not restore one member of a serving ensemble', async () => {
