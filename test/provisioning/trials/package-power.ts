@@ -19,7 +19,7 @@ const INSTALL_PHASES = {
 const rig = await Rig.start({ boards: 1 });
 const board = rig.board(1);
 const current = await copyPackage(rig.dir);
-const older = await copyPackage(rig.dir, '0.0.1');
+const older = await copyPackage(rig.dir, '0.8.1');
 after(() => rig.stop());
 
 for (const [phase, condition] of Object.entries(INSTALL_PHASES)) {

@@ -30,7 +30,7 @@ signal.pause()`;
 
 const rig = await Rig.start({ boards: 4, zookeeper: true });
 const current = await copyPackage(rig.dir);
-const older = await copyPackage(rig.dir, '0.0.1');
+const older = await copyPackage(rig.dir, '0.8.1');
 
 describe('the package', { concurrency: 2 }, () => {
   after(() => rig.stop());
@@ -134,7 +134,7 @@ function defineSingleBoardTests(board: Board): void {
   it('keeps the running server and its configuration during an upgrade', async () => {
     const output = await board.sh(`echo maxCnxns=7 >>${CONFIG}; dpkg -i /srv/current.deb`);
     assert.match(output, /Picket was not restarted.*sudo picket restart/s);
-    assert.match(await board.sh(SRVR), /picket-0\.0\.1/);
+    assert.match(await board.sh(SRVR), /picket-0\.8\.1/);
     await board.sh(`grep maxCnxns=7 ${CONFIG}; picket restart --force`);
     await waitForOutput(board, SRVR, new RegExp(`picket-${packageVersion()}`));
   });
