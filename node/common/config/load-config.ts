@@ -189,7 +189,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     ...readClientLimits(settings),
     ...readThrottles(settings),
     ...readElection(settings),
-    ...readAccess(settings, installationOf(text)),
+    ...readAccess(settings, installationOf(text), keys['picket.access']),
     sasl: readSasl(settings),
     ...readDataRules(settings),
     hasAuditLog: settings.flag('audit.enable', false),

@@ -38,6 +38,35 @@ export interface SaslLogin {
 /** Passwords by user name. */
 export type SaslUsers = ReadonlyMap<string, string>;
 
+/** The `hashPassword` of each valid password, by user name. */
+export type SaslHashes = ReadonlyMap<string, readonly string[]>;
+
+/** A verified user, and the hash that has matched. */
+export interface UserLogin {
+  readonly user: string;
+  readonly hash: string;
+}
+
+/**
+ * What a server needs in place of a password. It is enough to log in with, so it is a secret too.
+ * Clients differ in how they encode Latin-1 letters, so a password with those has two hashes.
+ */
+export function hashPassword({ realm }: SaslService, { username, password }: SaslLogin): string[] {
+  const hashes = [toRfcBytes, toUtf8Bytes].map((encode) =>
+    md5Hex(`${encode(username)}:${realm}:${encode(password)}`),
+  );
+  return [...new Set(hashes)];
+}
+
+export function hashPasswords(service: SaslService, users: SaslUsers): SaslHashes {
+  return new Map(
+    Array.from(users, ([username, password]) => [
+      username,
+      hashPassword(service, { username, password }),
+    ]),
+  );
+}
+
 /** A failed exchange. The message quotes nothing from the token, so it is safe to log. */
 export class SaslError extends Error {
   override readonly name = 'SaslError';
@@ -52,11 +81,11 @@ export class SaslError extends Error {
 
 export class DigestMd5Server {
   private readonly service: SaslService;
-  private readonly users: SaslUsers;
+  private readonly users: SaslHashes;
   /** Null after the first response, so that a challenge allows one attempt. */
   private nonce: string | null;
 
-  constructor(service: SaslService, users: SaslUsers, nonce = createNonce()) {
+  constructor(service: SaslService, users: SaslHashes, nonce = createNonce()) {
     this.service = service;
     this.users = users;
     this.nonce = nonce;
@@ -68,7 +97,7 @@ export class DigestMd5Server {
   }
 
   /** Returns the authenticated user and the final token for the client. Throws SaslError. */
-  verify(response: Uint8Array): { readonly user: string; readonly token: Buffer } {
+  verify(response: Uint8Array): UserLogin & { readonly token: Buffer } {
     const { nonce, service } = this;
     this.nonce = null;
     if (nonce === null) throw new SaslError('the challenge was already answered');
@@ -88,20 +117,19 @@ export class DigestMd5Server {
     if (!service.ignoresAuthzid && authzid !== undefined && authzid !== name) {
       throw new SaslError('the authzid differs from the user name', user);
     }
-    const exchange = { realm: service.realm, uri, nonce, cnonce: required(fields, 'cnonce') };
+    const exchange = { uri, nonce, cnonce: required(fields, 'cnonce') };
     const proof = required(fields, 'response');
-    const password = this.users.get(user);
+    const hashes = this.users.get(user) ?? [];
     // An unknown user takes the same steps, so timing does not reveal which users exist.
-    const login = { username: user, password: password ?? '' };
-    const match = [toRfcBytes, toUtf8Bytes]
-      .map((encode) => computeProofs(login, encode, exchange, authzid))
+    const match = (hashes.length === 0 ? [''] : hashes)
+      .map((hash) => ({ hash, ...computeProofs(hash, exchange, authzid) }))
       .find(({ client }) => isSameProof(client, proof));
     // Use one message for both cases. The web UI may show server warnings to anyone, so separate
     // messages would reveal which users exist.
-    if (password === undefined || match === undefined) {
+    if (hashes.length === 0 || match === undefined) {
       throw new SaslError('unknown user or wrong password', user);
     }
-    return { user, token: toToken(`rspauth=${match.server}`) };
+    return { user, hash: match.hash, token: toToken(`rspauth=${match.server}`) };
   }
 }
 
@@ -129,7 +157,8 @@ export class DigestMd5Client {
     if (!(fields.get('qop') ?? 'auth').split(/[\s,]/).includes('auth')) {
       throw new SaslError('the server requires SASL signing or encryption, which is unsupported');
     }
-    const proofs = computeProofs(login, toRfcBytes, { realm, uri, nonce, cnonce }, undefined);
+    const [hash = ''] = hashPassword(service, login);
+    const proofs = computeProofs(hash, { uri, nonce, cnonce }, undefined);
     this.serverProof = proofs.server;
     return toToken(
       `charset=utf-8,username=${quote(toUtf8Bytes(login.username))},realm="${realm}",` +
@@ -151,19 +180,17 @@ export class DigestMd5Client {
 const NONCE_COUNT = '00000001';
 
 interface Exchange {
-  readonly realm: string;
   readonly uri: string;
   readonly nonce: string;
   readonly cnonce: string;
 }
 
 function computeProofs(
-  { username, password }: SaslLogin,
-  encode: (text: string) => string,
-  { realm, uri, nonce, cnonce }: Exchange,
+  hash: string,
+  { uri, nonce, cnonce }: Exchange,
   authzid: string | undefined,
 ): { readonly client: string; readonly server: string } {
-  const secret = md5(`${encode(username)}:${realm}:${encode(password)}`).toString('latin1');
+  const secret = Buffer.from(hash, 'hex').toString('latin1');
   const key = md5Hex(`${secret}:${nonce}:${cnonce}${authzid === undefined ? '' : `:${authzid}`}`);
   const proof = (method: string): string =>
     md5Hex(`${key}:${nonce}:${NONCE_COUNT}:${cnonce}:auth:${md5Hex(`${method}:${uri}`)}`);
@@ -226,10 +253,6 @@ function toToken(text: string): Buffer {
   return Buffer.from(text, 'latin1');
 }
 
-function md5(text: string): Buffer {
-  return createHash('md5').update(text, 'latin1').digest();
-}
-
 function md5Hex(text: string): string {
-  return md5(text).toString('hex');
+  return createHash('md5').update(text, 'latin1').digest('hex');
 }

@@ -7,20 +7,21 @@
  */
 import { createHash } from 'node:crypto';
 import type { LoginConfig } from '../../common/config/keys/login-keys.ts';
+import type { UserLogin } from '../../common/formats/digest-md5.ts';
 import type { Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Ids } from '../../core/request/requests.ts';
-import type { Id } from '../../core/tree/acl/acl.ts';
+import type { AccessControl } from '../sessions/access/access-control.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
 import {
   type AuthenticationOptions,
   computeAuthDigest,
   idsOfVerified,
+  isPrivilegedId,
   meetsRequiredSchemes,
   SUPER_ID,
 } from '../sessions/authentication.ts';
 import type { Credentials, Identity } from '../sessions/in-process-clients.ts';
-import type { SaslUserTable } from '../sessions/sasl-users.ts';
 import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS } from './limits.ts';
 import type { Source } from './source.ts';
@@ -32,11 +33,12 @@ export interface Caller extends Identity {
   /** Null if not logged in. */
   readonly user: string | null;
   readonly isSuper: boolean;
+  readonly userLogin?: UserLogin | undefined;
 }
 
 export interface LoginsOptions {
   readonly config: AuthenticationOptions & { readonly logins: LoginConfig };
-  readonly saslUsers?: SaslUserTable | null;
+  readonly access?: AccessControl;
   /** Whether an ACL in the tree names this `user:hash`. */
   readonly isInAnyAcl: (digest: string) => boolean;
   /** A refused login is recorded with its user name only if this returns true for the name. */
@@ -49,6 +51,7 @@ export interface LoginsOptions {
 /** Verified credentials, and the ids that an in-process client gets for them. */
 interface VerifiedLogin {
   readonly credentials: Credentials;
+  readonly userLogin?: UserLogin;
   readonly ids: Ids;
 }
 
@@ -102,19 +105,21 @@ export class Logins {
       );
     }
     const auth = verifiedLogins.map((verified) => verified.credentials);
-    return { address, auth, ids, user: login === null ? subject : userOf(login), isSuper };
+    const user = login === null ? subject : userOf(login);
+    const userLogin = verifiedLogins.find((verified) => verified.userLogin)?.userLogin;
+    return { address, auth, ids, user, isSuper, ...(userLogin && { userLogin }) };
   }
 
   /** Calls `action` if the caller's SASL login is revoked. Returns a function that cancels it. */
-  onRevoked({ ids }: Caller, action: () => void): (() => void) | undefined {
-    const login = ids.find(({ scheme }) => scheme === 'sasl');
-    return login && this.options.saslUsers?.onRevoked(login.id, action);
+  onRevoked({ userLogin }: Caller, action: () => void): (() => void) | undefined {
+    const { access } = this.options;
+    return userLogin && access?.onChange(() => access.users.isValid(userLogin) || action());
   }
 
   /** One `user:password` can be both a digest login and a SASL login. Throws if it is neither. */
   private verify(source: Source, login: string): VerifiedLogin[] {
-    const { config, saslUsers, audit } = this.options;
-    if (config.digestAlgorithm === null && !saslUsers) {
+    const { config, access, audit } = this.options;
+    if (config.digestAlgorithm === null && !access?.offersSasl) {
       throw new HttpError(401, 'Login is disabled: DigestAuthenticationProvider.enabled is off.');
     }
     // A local proxy has the loopback address too. Count direct local logins separately, so that
@@ -142,10 +147,10 @@ export class Logins {
   }
 
   private verifySasl(login: string): VerifiedLogin[] {
-    const user = userOf(login);
-    if (!this.options.saslUsers?.hasLogin(user, login.slice(user.length + 1))) return [];
-    const ids = idsOfVerified('sasl', user, this.options.config.logins);
-    return [{ credentials: { scheme: 'sasl', auth: user }, ids }];
+    const userLogin = this.options.access?.users.findLogin(login);
+    if (!userLogin) return [];
+    const ids = idsOfVerified('sasl', userLogin.user, this.options.config.logins);
+    return [{ credentials: { scheme: 'sasl', auth: userLogin.user }, ids, userLogin }];
   }
 
   private checkRateLimit(origin: string, source: Source, login: string): void {
@@ -178,11 +183,6 @@ export class Logins {
 
 function userOf(login: string): string {
   return login.slice(0, login.indexOf(':'));
-}
-
-/** The SASL user named `super` is privileged too, because it matches every `sasl` ACL entry. */
-function isPrivilegedId({ scheme, id }: Id): boolean {
-  return scheme === 'super' || (scheme === 'sasl' && id === 'super');
 }
 
 /** Returns `user:password`, or null if the caller authenticates by address or certificate. */

@@ -51,9 +51,7 @@ export class HttpServices {
       isKnownUser: (user) => clients.isKnownUser(user),
       timers: systemTimers,
       // The first user can be added while the server runs.
-      get saslUsers() {
-        return clients.saslUsers;
-      },
+      access: clients.access,
       audit: clients.audit,
       log: parts.log,
     });

@@ -71,7 +71,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
   if (amplification !== null) log.warn(amplification);
   const clusterKey = readClusterKey(config);
   const peerSecurity = await openPeerSecurity(config, clusterKey, systemClock, log);
-  const saslUsers = await readSaslUsers(config);
+  const saslUsers = readSaslUsers(config);
   const device = findDeviceNumber(journalDirectoryOf(config));
   const flash = FlashMonitor.of(device, {
     config: config.flash,
@@ -158,8 +158,8 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
   events.recordMembers(runtime.config.servers);
   const sampler: StatsSampler = new StatsSampler(runtime, context);
   runtime.clients.audit = audit;
-  runtime.clients.updateSaslUsers(saslUsers);
-  const users = new UserReload(config, runtime.clients, log, (current) => {
+  runtime.clients.access.setJaasUsers(saslUsers);
+  const users = new UserReload(config, runtime.clients.access, log, (current) => {
     Object.assign(fingerprints, privateSettings(current, clusterKey));
     Object.assign(lines, { [JAAS_FILE_KEY]: linePrints(current)[JAAS_FILE_KEY] });
   });

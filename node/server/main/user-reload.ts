@@ -7,42 +7,42 @@ import { Password } from '../../common/config/password.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { Findings, Settings } from '../../common/config/settings.ts';
 import { readTextFile } from '../../common/config/text-file.ts';
+import type { SaslUsers } from '../../common/formats/digest-md5.ts';
 import { attempt } from '../../common/formats/optional-files.ts';
 import { systemClock } from '../../common/system/system-clock.ts';
 import type { Cancel } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import type { Fields, LocalLink } from '../net/local/local-link.ts';
-import type { ClientService } from '../sessions/client-service.ts';
-import type { SaslUserTable } from '../sessions/sasl-users.ts';
+import type { AccessControl } from '../sessions/access/access-control.ts';
+import { readJaasUsers } from '../sessions/access/user-table.ts';
 
 /** Every idle server pays for this poll, and `picket user` does not wait for it. */
 const POLL_MS = 3000;
 
 /** Throws JaasError. */
-export async function readSaslUsers(config: PeerConfig): Promise<SaslUserTable | null> {
+export function readSaslUsers(config: PeerConfig): SaslUsers | null {
   if (config.sasl.jaasFile === undefined) return null;
-  const { SaslUserTable } = await import('../sessions/sasl-users.ts');
   const jaas = readJaasFile(config.sasl.jaasFile);
   // Throws without the section, as at a start.
   if (config.logins.requiredSchemes.includes('sasl')) jaas.users(config.sasl.serverSection);
-  return SaslUserTable.read(jaas, config);
+  return readJaasUsers(jaas, config);
 }
 
 export class UserReload {
   private config: PeerConfig;
-  private readonly clients: ClientService;
+  private readonly access: AccessControl;
   private readonly log: Log;
   private readonly onApplied: (config: PeerConfig) => void;
 
   constructor(
     config: PeerConfig,
-    clients: ClientService,
+    access: AccessControl,
     log: Log,
     onApplied: (config: PeerConfig) => void,
   ) {
     this.config = config;
-    this.clients = clients;
+    this.access = access;
     this.log = log;
     this.onApplied = onApplied;
   }
@@ -53,15 +53,15 @@ export class UserReload {
   }
 
   /** Serves `picket user`. */
-  async handle(message: Fields, link: LocalLink): Promise<void> {
+  handle(message: Fields, link: LocalLink): void {
     if (message.get('type') !== 'reloadUsers') return;
     // Without this reply, the command of 0.8.0 reports that the change needs a restart.
     link.send({ type: 'reloadingUsers' });
-    link.send({ type: 'usersReloaded', problem: await this.reload() });
+    link.send({ type: 'usersReloaded', problem: this.reload() });
   }
 
-  /** Resolves to the reason why the previous users stay, or to an empty string. */
-  private async reload(): Promise<string> {
+  /** Returns the reason why the previous users stay, or to an empty string. */
+  private reload(): string {
     const { file, sasl } = this.config;
     const text = (isFile(file) && attempt(() => readTextFile(file))) || '';
     const named = readSasl(new Settings(file, text, new Findings())).jaasFile;
@@ -74,21 +74,17 @@ export class UserReload {
     const { config } = this;
     const { jaasFile } = config.sasl;
     if (jaasFile === undefined) return `the server finds no ${JAAS_FILE_KEY} in ${file}`;
-    let users: SaslUserTable | null;
+    let users: SaslUsers | null;
     try {
       if (!isFile(jaasFile))
         throw new JaasError(`${jaasFile} is not a file that the server can read`);
-      users = await readSaslUsers(config);
+      users = readSaslUsers(config);
     } catch (error) {
-      // The import fails too, if an upgrade has replaced this server's files.
       this.log.warn(`the previous SASL users stay in use: ${errorMessage(error)}`);
       return errorMessage(error);
     }
-    const revoked = this.clients.updateSaslUsers(users).size;
-    this.log.info(`read the SASL users from ${jaasFile} again`, {
-      users: users?.size ?? 0,
-      revoked,
-    });
+    this.access.setJaasUsers(users);
+    this.log.info(`read the SASL users from ${jaasFile} again`, { users: users?.size ?? 0 });
     attempt(() => this.onApplied(config));
     return '';
   }

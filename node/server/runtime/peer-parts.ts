@@ -346,6 +346,7 @@ export function newClientPort(
       onFourLetterWord: (connection, word, argument) =>
         hooks.onFourLetterWord(connection, word, argument),
       onClose: (connection) => clients.onClose(connection),
+      findExpendable: () => clients.waiting.findExpendable(),
     },
     log,
     timers: clock,
@@ -389,7 +390,7 @@ export function newLeaderService(
     tickTimeMs: config.tickTimeMs,
     heartbeatRiseMs: () => Math.max(0, zab.heartbeatTimeout.timeoutMs - config.heartbeats.limitMs),
     skipAcl: config.skipAcl,
-    aclSchemes: clients.aclSchemes,
+    aclSchemes: clients.access.aclSchemes,
     anySaslUser: config.logins.anySaslUser,
     hasTtlNodes: config.extendedTypesEnabled,
     enforcesQuota: config.enforceQuota,

@@ -41,6 +41,11 @@ export function idsOfVerified(scheme: 'sasl' | 'x509', id: string, logins: Login
   return isSuper ? [SUPER_ID, { scheme, id }] : [{ scheme, id }];
 }
 
+/** The SASL user named `super` is privileged too, because it matches every `sasl` ACL entry. */
+export function isPrivilegedId({ scheme, id }: Id): boolean {
+  return scheme === 'super' || (scheme === 'sasl' && id === 'super');
+}
+
 export function meetsRequiredSchemes(ids: Ids, { requiredSchemes }: LoginConfig): boolean {
   return requiredSchemes.length === 0 || ids.some(({ scheme }) => requiredSchemes.includes(scheme));
 }

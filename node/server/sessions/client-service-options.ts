@@ -13,10 +13,13 @@ import type { Limits } from '../../core/limits.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Replica } from '../../storage/replica/replica.ts';
+import type { AccessOptions } from './access/access-control.ts';
 import type { AuthenticationOptions } from './authentication.ts';
 import { outstandingShare } from './limits/admission.ts';
 
-export interface ClientServiceOptions extends AuthenticationOptions {
+export interface ClientServiceOptions
+  extends AuthenticationOptions,
+    Pick<AccessOptions, 'ownAddresses'> {
   readonly sid: number;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;

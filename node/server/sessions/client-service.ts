@@ -25,6 +25,8 @@ import type { AppliedTxn, Replica } from '../../storage/replica/replica.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import { parseRemoteAddress } from '../net/java-address.ts';
 import { LogLimiter } from '../net/log-limiter.ts';
+import { AccessControl } from './access/access-control.ts';
+import { WaitingClients } from './access/waiting-clients.ts';
 import type { AuditLog } from './audit-log.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';
 import { ClientSession } from './client-session.ts';
@@ -38,7 +40,6 @@ import { ChildListCache } from './reads/child-list-cache.ts';
 import { ReadOnlyService } from './reads/read-only-service.ts';
 import { RecentResults } from './recent-results.ts';
 import { Renewals } from './renewals.ts';
-import type { SaslUserTable } from './sasl-users.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
 import { admitLocalWrite, type LocalSessionRules } from './session-upgrade.ts';
 import { SlicedWork, WorkUnits } from './sliced-work.ts';
@@ -52,8 +53,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   readonly replica: Replica;
   readonly skipAcl: boolean;
   readonly logins: LoginConfig;
-  /** The optional schemes that are enabled. A running leader service shares this array. */
-  readonly aclSchemes: string[];
+  readonly access: AccessControl;
+  readonly waiting = new WaitingClients();
   readonly digestAlgorithm: string | null;
   readonly superDigest: string | undefined;
   readonly log: Log;
@@ -67,8 +68,6 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   upstream: Upstream | null = null;
   /** Null unless audit.enable is set. */
   audit: AuditLog | null = null;
-  /** Null unless the JAAS file has users for clients. */
-  saslUsers: SaslUserTable | null = null;
   /** The last epoch in which this server served clients. */
   epoch = 0;
   authFailures = 0;
@@ -122,7 +121,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.readLimits = new ReadLimits(options.log, clock, options);
     this.skipAcl = options.skipAcl;
     this.logins = options.logins;
-    this.aclSchemes = [...options.logins.providers];
+    this.access = new AccessControl(options);
+    this.access.onChange(() => this.onAccessChange());
     this.loginWarnings = new LogLimiter(clock);
     this.digestAlgorithm = options.digestAlgorithm;
     this.superDigest = options.superDigest;
@@ -140,20 +140,6 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   /** True while clients are served without a leader. */
   get isReadOnly(): boolean {
     return this.readOnly !== null;
-  }
-
-  /** Disconnects the users who are gone or have another password, and returns their names. */
-  updateSaslUsers(users: SaslUserTable | null): ReadonlySet<string> {
-    const revoked = this.saslUsers?.update(users) ?? new Set<string>();
-    if (this.saslUsers === null && users !== null) this.aclSchemes.push('sasl');
-    this.saslUsers ??= users;
-    for (const { session } of [...this.clients.values()]) {
-      const isRevoked = session.ids.some(({ scheme, id }) => scheme === 'sasl' && revoked.has(id));
-      // An in-process client acts only for HTTP requests, each of which has to log in.
-      if (isRevoked && !session.connection.isInProcess)
-        session.connection.close('its user was removed, or has another password');
-    }
-    return revoked;
   }
 
   /** The sessions that exist only on this server; null if it creates none. */
@@ -271,6 +257,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     for (const [id, client] of [...this.clients]) {
       if (!shouldDisconnect(client)) continue;
       this.clients.delete(id);
+      this.waiting.remove(client.session.connection);
       this.removeWatches(client.session);
       client.session.onDisconnected();
       client.session.connection.close(reason);
@@ -327,9 +314,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       if (this.upstream !== null) this.ownSessions.begin(() => false);
     }
     const session = new ClientSession(connection, this, parseRemoteAddress(connection.remote));
+    if (!session.login.isAdmitted) this.waiting.add(connection, session.login);
     this.clients.set(connection.id, {
       session,
       connect: null,
+      offer: null,
       sinceZxid: 0,
       requestedSession: NO_SESSION,
       timeoutMs: 0,
@@ -348,7 +337,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     }
     if (!client.session.id.isNone) {
       if (!this.renewals.accept(client.session, frame)) client.session.receive(frame);
-    } else if (this.pause.isActive) this.pause.hold(client, frame);
+    } else if (client.offer !== null) client.session.receive(frame);
+    else if (this.pause.isActive) this.pause.hold(client, frame);
     else this.handshake.connect(client, frame);
   }
 
@@ -364,7 +354,19 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.removeWatches(client.session);
     this.admission.closed(client.session);
     client.session.onDisconnected();
-    this.handshake.unbind(client);
+    this.waiting.remove(connection);
+    this.handshake.onClose(client);
+  }
+
+  onAdmitted(connection: ClientConnection): void {
+    this.waiting.remove(connection);
+    const client = this.clients.get(connection.id);
+    if (client !== undefined) this.handshake.onAdmitted(client);
+  }
+
+  private onAccessChange(): void {
+    for (const { session } of this.clients.values()) session.login.revokeIfInvalid();
+    this.timers.afterIteration(() => this.waiting.review());
   }
 
   /** Time-sliced: a client may have 100,000 watches, and thousands may disconnect together. */
@@ -507,7 +509,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   isKnownUser(user: string): boolean {
     return (
       user === this.superDigest?.split(':', 1)[0] ||
-      this.saslUsers?.hasUser(user) === true ||
+      this.access.users.hasUser(user) ||
       this.replica.tree.containsDigestUser(user)
     );
   }
@@ -515,11 +517,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   warnAboutLogin(remote: string, reason: string): void {
     const address = parseRemoteAddress(remote);
     const log = countRefusal(this.log, { cause: 'clientLogin', address, reason });
-    this.loginWarnings.warn(
-      log,
-      `${address} ${reason}`,
-      `closed the connection from ${remote}: ${reason}`,
-    );
+    this.loginWarnings.warn(log, `${address} ${reason}`, `refused ${remote}: ${reason}`);
   }
 
   recordLatency(latencyMs: number, isUpdate: boolean): void {

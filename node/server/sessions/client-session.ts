@@ -38,7 +38,7 @@ import { isSessionMoved, type TxnResult } from '../../core/tree/txn-result.ts';
 import type { WatchEventType } from '../../core/tree/watches/watches.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
-import { ClientLogin } from './client-login.ts';
+import { ClientLogin } from './access/client-login.ts';
 import { ExpiryGuard } from './expiry-guard.ts';
 import type { WriteInFlight } from './in-flight.ts';
 import { KeepAlive } from './keep-alive.ts';
@@ -53,6 +53,7 @@ import { NO_ZXID, SessionReplies } from './session-replies.ts';
 
 export class ClientSession implements HostedSession {
   readonly connection: ClientConnection;
+  readonly login: ClientLogin;
   readonly expiryGuard: ExpiryGuard;
   lastRequestAtMs = 0;
   /** The client has sent a renewal, so it does not fall silent while its requests wait. */
@@ -67,7 +68,6 @@ export class ClientSession implements HostedSession {
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;
   private sessionTimeoutMs = 0;
-  private readonly login: ClientLogin;
   private readonly pending: SessionQueue;
   private readonly replies: SessionReplies;
   private readonly reads: SessionReads;
@@ -148,7 +148,7 @@ export class ClientSession implements HostedSession {
     this.replies.lastAtMs = this.lastRequestAtMs;
     if (!this.isOptedIn) this.replies.lastZxid = lastZxidSeen;
     this.expiryGuard.start();
-    this.connection.completeHandshake();
+    if (this.login.isAdmitted) this.login.complete();
     this.connection.resume();
   }
 
@@ -172,6 +172,7 @@ export class ClientSession implements HostedSession {
 
   /** Passes a frame to admission control, unless it would overtake a read that waits for memory. */
   receive(frame: Buffer): void {
+    if (!this.login.isAdmitted) return this.handleFrame(frame);
     if (this.mayRenew) this.host.touch(this);
     const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
     const isPing = opCode === OpCode.ping;
@@ -207,7 +208,7 @@ export class ClientSession implements HostedSession {
     try {
       const { xid, type } = decodeRequestHeader(reader);
       if (type === OpCode.auth || type === OpCode.sasl) this.logIn(xid, type, reader);
-      else if (!this.login.isAdmitted) this.login.refuse(xid);
+      else if (!this.login.isAdmitted) this.login.refuse(xid, type, !this.id.isNone);
       else if (isThrottled) this.refuse(xid, ErrorCode.throttledOp);
       else this.accept(xid, type, reader);
     } catch (error) {

@@ -1,6 +1,9 @@
 /**
  * The client handshake: creates, resumes or refuses a session in response to a connect request.
  * Nothing else is read from the client until it completes.
+ *
+ * A client can log in only after the response. One that is not admitted yet is therefore offered a
+ * session, which is created once it has logged in.
  */
 
 import { randomInt } from 'node:crypto';
@@ -13,7 +16,7 @@ import {
 import { JuteError } from '../../common/jute/errors.ts';
 import { countRefusal, type Log, type RefusalCause } from '../../core/log-sink.ts';
 import { OpCode } from '../../core/request/op-code.ts';
-import type { SessionId, SessionMap } from '../../core/session-id.ts';
+import { NO_SESSION, type SessionId, type SessionMap } from '../../core/session-id.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import {
   isKeyedSession,
@@ -26,6 +29,7 @@ import type { Replica } from '../../storage/replica/replica.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import { parseRemoteAddress } from '../net/java-address.ts';
 import { LogLimiter } from '../net/log-limiter.ts';
+import type { WaitingClients } from './access/waiting-clients.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';
 import type { ClientSession } from './client-session.ts';
 import type { Admission } from './limits/admission.ts';
@@ -40,6 +44,8 @@ export interface Client {
   readonly session: ClientSession;
   /** Set while the session `requestedSession` is being created or revalidated. */
   connect: ConnectRequest | null;
+  /** Set from the offer of the session `requestedSession` until that is established. */
+  offer: ConnectRequest | null;
   /** Transactions up to this zxid are from earlier connections, whose cxids may be reused. */
   sinceZxid: Zxid;
   requestedSession: SessionId;
@@ -62,6 +68,7 @@ export interface HandshakeHost {
   readonly canReplay: boolean;
   readonly admission: Admission;
   readonly throttle: ConnectionThrottle;
+  readonly waiting: WaitingClients;
   onClose(connection: ClientConnection): void;
   nowMs(): number;
   wallMsAt(nowMs: number): number;
@@ -101,7 +108,7 @@ export class Handshake {
 
   connect(client: Client, frame: Buffer): void {
     const { host } = this;
-    const { connection } = client.session;
+    const { connection, login } = client.session;
     if (client.connect !== null) {
       connection.close('it sent a second connect request');
       return;
@@ -115,7 +122,6 @@ export class Handshake {
       connection.close(request);
       return;
     }
-    if (!this.admit(client, request)) return;
     const { epoch, isReadOnly } = host;
     const lacksKey = this.options.clusterKey === undefined;
     const { tree } = host.replica;
@@ -128,14 +134,29 @@ export class Handshake {
       connection.close(refusal);
       return;
     }
-    // Nothing is read until the session is established.
-    connection.pause();
-    client.connect = request;
-    client.requestedAtMs = host.nowMs();
     const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = this.options;
     client.timeoutMs = Math.min(Math.max(request.timeoutMs, min), max);
-    if (request.session.isNone) this.create(client);
-    else this.resumeSession(client, request);
+    const { session } = request;
+    const isOffered =
+      !session.isNone &&
+      verifyPassword(session, request.password, this.options.clusterKey) &&
+      host.waiting.takeOffer(session, login.address);
+    if (session.isNone || isOffered) {
+      client.requestedSession = isOffered ? session : this.newId();
+      const forNewSession = { ...request, session: NO_SESSION };
+      if (login.isAdmitted) return this.start(client, forNewSession);
+      client.offer = forNewSession;
+      const isGlobal = host.localSessionsFor(connection) === null;
+      return this.respond(client, forNewSession, isGlobal && request.wantsReplay === true);
+    }
+    const isRefused = !login.isAdmitted && host.waiting.isSessionRefused(session, login.address);
+    if (isRefused && tree.sessions.has(session)) connection.close('it is not admitted');
+    else this.start(client, request);
+  }
+
+  onAdmitted(client: Client): void {
+    if (client.offer !== null) this.start(client, client.offer);
+    else if (!client.session.id.isNone) client.session.login.complete();
   }
 
   /** Resends a createSession or revalidation that was lost with the previous leader. */
@@ -160,16 +181,9 @@ export class Handshake {
     // A client that asks for replays never reuses an xid, and looks up its results by them.
     if (request?.session.isNone === false && !wantsReplay)
       client.session.resumedAtSid = this.options.sid;
-    connection.send(
-      encodeConnectResponse({
-        timeoutMs: client.timeoutMs,
-        session: id,
-        password: issuePassword(id, this.options.clusterKey),
-        readOnly: this.host.isReadOnly,
-        hasReadOnly: request?.hasReadOnly ?? false,
-        canReplay: wantsReplay && this.host.canReplay,
-      }),
-    );
+    const wasOffered = client.offer !== null;
+    client.offer = null;
+    if (!wasOffered) this.respond(client, request, wantsReplay);
     // Writes from the session's earlier connections may still be outstanding. An observer has not
     // logged those proposals, so use the leader's `lastZxid` if it is higher.
     client.sinceZxid = Math.max(this.options.lastLogged(), lastZxid);
@@ -187,9 +201,41 @@ export class Handshake {
     connection.end();
   }
 
-  unbind(client: Client): void {
+  onClose(client: Client): void {
+    const { connection, login, id } = client.session;
+    this.unbind(client);
+    if (login.isAdmitted || client.requestedSession.isNone) return;
+    if (connection.closeCause === 'noSession') login.recordRefusal();
+    if (client.offer !== null) this.host.waiting.keepOffer(client.requestedSession, login.address);
+    else if (login.isRefused && !id.isNone) this.host.waiting.refuseSession(id, login.address);
+  }
+
+  private unbind(client: Client): void {
     if (this.bySession.get(client.requestedSession) === client)
       this.bySession.delete(client.requestedSession);
+  }
+
+  private start(client: Client, request: ConnectRequest): void {
+    if (!this.admit(client, request)) return;
+    // Nothing is read until the session is established.
+    client.session.connection.pause();
+    client.connect = request;
+    client.requestedAtMs = this.host.nowMs();
+    if (request.session.isNone) this.create(client);
+    else this.resumeSession(client, request);
+  }
+
+  private respond(client: Client, request: ConnectRequest | null, wantsReplay = false): void {
+    client.session.connection.send(
+      encodeConnectResponse({
+        timeoutMs: client.timeoutMs,
+        session: client.requestedSession,
+        password: issuePassword(client.requestedSession, this.options.clusterKey),
+        readOnly: this.host.isReadOnly,
+        hasReadOnly: request?.hasReadOnly ?? false,
+        canReplay: wantsReplay && this.host.canReplay,
+      }),
+    );
   }
 
   private admit({ session }: Client, request: ConnectRequest): boolean {
@@ -219,10 +265,9 @@ export class Handshake {
   }
 
   private create(client: Client): void {
-    const id = this.newId();
+    const id = client.requestedSession;
     const { upstream } = this.host;
     const localSessions = this.host.localSessionsFor(client.session.connection);
-    client.requestedSession = id;
     this.bySession.set(id, client);
     if (localSessions !== null) {
       localSessions.open(id, client.timeoutMs);

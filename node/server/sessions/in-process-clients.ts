@@ -48,7 +48,7 @@ export type InProcessClient = Omit<
 >;
 
 export interface InProcessClientsOptions {
-  readonly port: Pick<ClientPort, 'connectOnBehalfOf' | 'refusalReason'>;
+  readonly port: Pick<ClientPort, 'connectOnBehalfOf' | 'claimPlace'>;
   readonly clientsMax: number;
   readonly timers: Timers;
   /** True for a global session while the server is read-only and therefore refuses it. */
@@ -179,7 +179,7 @@ export class InProcessClients {
     options: Partial<ZooKeeperClientOptions>,
   ): ZooKeeperClient {
     const { port } = this.options;
-    const problem = port.refusalReason(address);
+    const problem = port.claimPlace(address);
     if (problem !== null) throw createError(ErrorCode.throttledOp, `${address}: ${problem}`);
     const client = new ZooKeeperClient({
       connectString: CONNECT_STRING,

@@ -7,6 +7,8 @@ import type { Ids } from '../../core/request/requests.ts';
 import type { TxnResult } from '../../core/tree/txn-result.ts';
 import type { Watcher } from '../../core/tree/watches/watches.ts';
 import type { Replica } from '../../storage/replica/replica.ts';
+import type { ClientConnection } from '../net/client/client-connection.ts';
+import type { AccessControl } from './access/access-control.ts';
 import type { AuditLog } from './audit-log.ts';
 import type { AuthenticationOptions } from './authentication.ts';
 import type { Admission, AdmittedSession } from './limits/admission.ts';
@@ -14,7 +16,6 @@ import type { ReadLimits } from './limits/read-limits.ts';
 import type { LocalSessions } from './local-sessions.ts';
 import type { ChildListCache } from './reads/child-list-cache.ts';
 import type { RecentResults } from './recent-results.ts';
-import type { SaslUserTable } from './sasl-users.ts';
 import type { SlicedWork } from './sliced-work.ts';
 import type { Upstream } from './upstream.ts';
 
@@ -30,7 +31,7 @@ export interface SessionHost extends AuthenticationOptions {
   readonly replica: Replica;
   readonly skipAcl: boolean;
   readonly logins: LoginConfig;
-  readonly saslUsers: SaslUserTable | null;
+  readonly access: AccessControl;
 
   readonly log: Log;
   readonly timers: Timers;
@@ -62,6 +63,8 @@ export interface SessionHost extends AuthenticationOptions {
   /** Registers a pending sync. Syncs complete in the order of these calls. */
   awaitSync(session: HostedSession, bytes: number): void;
   recordReply(latencyMs: number, bytes: number, isUpdate: boolean): void;
+  /** A connection that had to log in is now admitted. */
+  onAdmitted(connection: ClientConnection): void;
   recordAuthFailure(remote: string, scheme: string, reason?: string, user?: string): void;
   /** Logs why a client was refused, at a limited rate. */
   warnAboutLogin(remote: string, reason: string): void;

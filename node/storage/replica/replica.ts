@@ -10,6 +10,7 @@
 import { decodeTxn } from '../../common/jute/txns.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { LIMITS } from '../../core/limits.ts';
+import { isAccessPath } from '../../core/tree/access-znodes.ts';
 import type { DataTree, TreeListener } from '../../core/tree/data-tree.ts';
 import { DigestLog } from '../../core/tree/digest/digest-log.ts';
 import type { Znode } from '../../core/tree/table/znode.ts';
@@ -42,6 +43,9 @@ export class Replica implements TreeListener {
   readonly metrics: MetricsRegistry;
   readonly digests = new DigestLog();
   readonly recorders: ChangeRecorder[] = [];
+  /** Called after a transaction or a snapshot that may have changed who is admitted. */
+  onAccessChange: (() => void) | null = null;
+  private hasAccessChanged = false;
   private dataTree: DataTree;
   private watchTable: WatchTable;
   private readonly onChange: ChangeListener | null;
@@ -76,6 +80,8 @@ export class Replica implements TreeListener {
     const result = this.dataTree.apply(header, txn);
     setCurrentPayload(null);
     this.digests.record(header.zxid, this.dataTree.digest);
+    if (this.hasAccessChanged) this.onAccessChange?.();
+    this.hasAccessChanged = false;
     return { header, txn, result };
   }
 
@@ -88,10 +94,12 @@ export class Replica implements TreeListener {
     for (const recorder of this.recorders) recorder.clear();
     this.digests.clear();
     this.digests.record(tree.lastZxid, tree.digest);
+    this.onAccessChange?.();
   }
 
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void {
     this.metrics.recordWrite(path, node.dataLength);
+    this.hasAccessChanged ||= isAccessPath(path);
     this.watchTable.created(path, node, header, parent);
     for (const recorder of this.recorders) recorder.record('created', node, header);
     this.onChange?.('created', node, header);
@@ -99,6 +107,7 @@ export class Replica implements TreeListener {
 
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void {
     this.metrics.recordWrite(path, 0);
+    this.hasAccessChanged ||= isAccessPath(path);
     this.watchTable.deleted(path, node, header, parent);
     for (const recorder of this.recorders) recorder.record('deleted', node, header);
     this.onChange?.('deleted', node, header);
@@ -106,6 +115,7 @@ export class Replica implements TreeListener {
 
   dataChanged(path: string, node: Znode, header: TxnHeader): void {
     this.metrics.recordWrite(path, node.dataLength);
+    this.hasAccessChanged ||= isAccessPath(path);
     this.watchTable.dataChanged(path, node, header);
     this.onChange?.('changed', node, header);
   }

@@ -28,6 +28,7 @@ import { ClientConnection } from '../../../node/server/net/client/client-connect
 import { ConnectionStats, PortStats } from '../../../node/server/net/client/connection-stats.ts';
 import { OutboundBacklog } from '../../../node/server/net/client/outbound-backlog.ts';
 import { ReadScheduler } from '../../../node/server/net/client/read-scheduler.ts';
+import { formatJavaAddress } from '../../../node/server/net/java-address.ts';
 import type { Socket } from '../../../node/server/net/network.ts';
 import { ClientService } from '../../../node/server/sessions/client-service.ts';
 import { buildClientOptions } from '../../../node/server/sessions/client-service-options.ts';
@@ -88,12 +89,12 @@ export class TestClient {
   password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
   private readonly bench: ClientServiceHarness;
 
-  constructor(bench: ClientServiceHarness, id: number, isInProcess: boolean) {
+  constructor(bench: ClientServiceHarness, id: number, isInProcess: boolean, address: string) {
     this.bench = bench;
     const { clients, clock } = bench;
     this.connection = new ClientConnection({
       id,
-      remote: '/127.0.0.1:1',
+      remote: formatJavaAddress(address, 1),
       isInProcess,
       socket: this.socket,
       stats: new ConnectionStats(0),
@@ -216,6 +217,7 @@ export class ClientServiceHarness {
       lastLogged: () => this.lastLogged,
       clock: this.clock,
       log: quietLog,
+      ownAddresses: () => [],
     });
     this.clients.begin(this.upstream, this.epoch);
     this.apply(NO_SESSION, 0, {
@@ -228,9 +230,9 @@ export class ClientServiceHarness {
     });
   }
 
-  connect(isInProcess = false): TestClient {
+  connect(isInProcess = false, address = '127.0.0.1'): TestClient {
     this.clientCount += 1;
-    return new TestClient(this, this.clientCount, isInProcess);
+    return new TestClient(this, this.clientCount, isInProcess, address);
   }
 
   /** An in-process client, which gets its session immediately. */

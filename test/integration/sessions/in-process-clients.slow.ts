@@ -234,7 +234,7 @@ test(
       await other.close();
       await eventually(
         'a free slot',
-        () => leader.runtime.clientPort.refusalReason('127.0.0.1') === null,
+        () => leader.runtime.clientPort.claimPlace('127.0.0.1') === null,
       );
       await inProcessClients.clientFor({ ...localIdentity, auth: ANNA.auth }).getData('/');
       const { clientPort } = leader.runtime;
@@ -242,7 +242,7 @@ test(
       for (const prefix of ['', '::ffff:']) clientPort.connectOnBehalfOf(`${prefix}10.0.0.9`);
       await eventually(
         'both connections to be counted',
-        () => clientPort.refusalReason('10.0.0.9') !== null,
+        () => clientPort.claimPlace('10.0.0.9') !== null,
       );
     }),
 );

@@ -7,17 +7,22 @@ import { getHashes } from 'node:crypto';
 import type { PeerConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 import { readLogins, readProviders } from './login-keys.ts';
+import type { AccessMode } from './picket-keys.ts';
 
 type Access = Pick<PeerConfig, 'skipAcl' | 'digestAlgorithm' | 'superDigest' | 'logins'>;
 
-export function readAccess(settings: Settings, installation: PeerConfig['installation']): Access {
+export function readAccess(
+  settings: Settings,
+  installation: PeerConfig['installation'],
+  mode: AccessMode,
+): Access {
   const hasDigest = isDigestEnabled(settings);
   const algorithm = readAlgorithm(settings);
   return {
     skipAcl: readSkipAcl(settings),
     digestAlgorithm: hasDigest ? algorithm.hash : null,
     superDigest: readSuperDigest(settings, algorithm),
-    logins: readLogins(settings, hasDigest, installation),
+    logins: readLogins(settings, hasDigest, installation, mode),
   };
 }
 

@@ -8,16 +8,19 @@ import { Password } from '../password.ts';
 import { boardCommand, type Site, settingRemedy } from '../remedies.ts';
 import { CLUSTER_KEY } from '../secret-file.ts';
 import type { Settings } from '../settings.ts';
+import type { AccessMode } from './picket-keys.ts';
 import { JAAS_FILE_KEY, type SaslConfig } from './sasl-keys.ts';
 
 export interface LoginConfig {
+  /** The key alone. The tree can close an ensemble too: see `AccessControl.isClosed`. */
+  readonly access: AccessMode;
   /** The optional schemes that are enabled. SASL users in the JAAS file also enable `sasl`. */
   readonly providers: readonly string[];
   /** A client needs an id of one of these schemes. Empty if no login is required. */
   readonly requiredSchemes: readonly string[];
   /**
-   * Whether the digest super user needs no other login on a client port, so that root can always
-   * manage the ensemble. Only with a cluster key: a ZooKeeper configuration keeps its meaning.
+   * Whether the digest super user needs no other login from this board or over TLS. Only with a
+   * cluster key: a ZooKeeper configuration keeps its meaning.
    */
   readonly admitsSuperUser: boolean;
   /** allowSaslFailedClients: a client stays connected, anonymously, after a failed login. */
@@ -53,7 +56,12 @@ export function readLogins(
   settings: Settings,
   hasDigest: boolean,
   installation: Site['installation'],
+  access: AccessMode,
 ): LoginConfig {
+  const hasClusterKey = settings.text(CLUSTER_KEY.key) !== undefined;
+  // Users may be in the tree, which cannot be read here. ZooKeeper has neither of these keys.
+  const mayHaveUsers =
+    settings.get(JAAS_FILE_KEY) !== undefined || hasClusterKey || access !== 'open';
   const hasTlsPort =
     ['secureClientPort', 'picket.isos.securePort'].some((key) => settings.get(key) !== undefined) ||
     ['client.portUnification', 'admin.forceHttps', 'admin.portUnification'].some(
@@ -62,7 +70,7 @@ export function readLogins(
   const providers = [...readProviders(settings), ...(hasTlsPort ? ['x509'] : [])];
   const missingSettings = new Map([
     ['digest', hasDigest ? null : 'DigestAuthenticationProvider.enabled=true'],
-    ['sasl', settings.get(JAAS_FILE_KEY) === undefined ? JAAS_FILE_KEY : null],
+    ['sasl', mayHaveUsers ? null : JAAS_FILE_KEY],
     ['x509', hasTlsPort ? null : 'secureClientPort or client.portUnification'],
   ]);
   const superUserKeys = [...settings.entries()]
@@ -79,9 +87,10 @@ export function readLogins(
   warnIfUnusable('sasl', [...superUserKeys, SUPER_PASSWORD_KEY]);
   warnIfUnusable('x509', [X509_SUPER_USER_KEY]);
   return {
+    access,
     providers,
     requiredSchemes: readRequiredSchemes(settings, missingSettings, installation),
-    admitsSuperUser: settings.text(CLUSTER_KEY.key) !== undefined,
+    admitsSuperUser: hasClusterKey,
     keepsFailedSaslClients: settings.flag('allowSaslFailedClients', false),
     saslSuperUsers: superUserKeys.flatMap((key) => settings.text(key) || []),
     superPassword: readSuperPassword(settings),

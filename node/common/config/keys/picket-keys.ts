@@ -28,6 +28,10 @@ import { DEFAULT_BASE, REPLAY_BYTES_DEFAULT } from './mqtt-base.ts';
 
 export const SEGMENT_BYTES_DEFAULT = 4_194_304;
 
+/** `new` closes only an ensemble that this server founds, and records that in the tree. */
+export const ACCESS_MODES = ['open', 'closed', 'new'] as const;
+export type AccessMode = (typeof ACCESS_MODES)[number];
+
 const MIB = 1024 * 1024;
 const DAY_MS = 86_400_000;
 const UP_TO_A_MINUTE = { min: 0, max: 60_000, unit: 'milliseconds' } as const;
@@ -76,6 +80,7 @@ export const PICKET_KEYS = {
     ...ANY_BYTES,
     min: 65_536,
   }),
+  'picket.access': choice('open', ACCESS_MODES, { traits: ['compared'] }),
   'picket.sasl.jaasFile': file({ traits: ['perServer', 'access'] }),
 
   // Ensemble

@@ -41,6 +41,8 @@ export interface ClientConnectionOptions {
   readonly socket: Socket;
   /** True for an in-process connection: see `ClientPort.connectOnBehalfOf`. */
   readonly isInProcess?: boolean;
+  /** True for the socket in the data directory, which only root and the server's user can open. */
+  readonly isOwner?: boolean;
   readonly isOnSecurePort?: boolean;
   /** True for a TLS connection, on which each write to `socket` ends a TLS record. */
   readonly isTls?: boolean;
@@ -137,6 +139,14 @@ export class ClientConnection {
 
   get isInProcess(): boolean {
     return this.options.isInProcess === true;
+  }
+
+  get isOwner(): boolean {
+    return this.options.isOwner === true;
+  }
+
+  get isTls(): boolean {
+    return this.options.isTls === true;
   }
 
   /**
@@ -276,7 +286,7 @@ export class ClientConnection {
     if (this.writer.length === 0 || this.socket.destroyed) return;
     const { writer } = this;
     if (writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = this.newWriter();
-    if (this.options.isTls === true && this.mode === 'frames') this.writeEachFrame(writer.take());
+    if (this.isTls && this.mode === 'frames') this.writeEachFrame(writer.take());
     else this.outbound.write(writer.takeParts());
   }
 
@@ -332,7 +342,7 @@ export class ClientConnection {
   }
 
   private newWriter(): JuteWriter {
-    return new JuteWriter(64, this.options.isTls !== true);
+    return new JuteWriter(64, !this.isTls);
   }
 
   /**

@@ -33,6 +33,8 @@ export interface ClientHandlers
   extends Omit<ClientConnectionHandlers, 'onMisbehavior' | 'onDirty'> {
   /** Called when a connection is accepted, before anything is read from it. */
   onOpen?(connection: ClientConnection): void;
+  /** A connection that is not admitted, and may be closed for a new one while the port is full. */
+  findExpendable?(): ClientConnection | undefined;
 }
 
 interface Endpoint {
@@ -46,7 +48,13 @@ type Origin = 'clientPort' | 'secureClientPort' | 'inProcess';
 
 type ConnectionDetails = Pick<
   ClientConnectionOptions,
-  'socket' | 'remote' | 'isInProcess' | 'isOnSecurePort' | 'isTls' | 'certificateSubject'
+  | 'socket'
+  | 'remote'
+  | 'isInProcess'
+  | 'isOwner'
+  | 'isOnSecurePort'
+  | 'isTls'
+  | 'certificateSubject'
 >;
 
 export interface ClientPortOptions extends Endpoint {
@@ -178,11 +186,12 @@ export class ClientPort {
     return connectInProcess(options, (socket) => this.accept(socket, 'inProcess'));
   }
 
-  /** Serves `socket` like a connection from loopback, but regardless of the connection limits. */
+  /** Serves `socket` as the super user on loopback, regardless of the connection limits. */
   acceptReserved(socket: Socket): void {
     socket.on('error', () => undefined);
+    const remote = formatJavaAddress('127.0.0.1', 0);
     if (this.isClosed) socket.destroy();
-    else this.addConnection('reserved', { socket, remote: formatJavaAddress('127.0.0.1', 0) });
+    else this.addConnection('reserved', { socket, remote, isOwner: true });
   }
 
   private newListener(setting: Exclude<Origin, 'inProcess'>, at: Endpoint): Listener {
@@ -210,7 +219,7 @@ export class ClientPort {
     }
     const address = unmapIpv4(remoteAddress);
     const remote = formatJavaAddress(address, port);
-    const refusal = this.refusalReason(address);
+    const refusal = this.claimPlace(address);
     if (refusal !== null) {
       this.stats.refused += 1;
       this.onLimit?.();
@@ -286,18 +295,30 @@ export class ClientPort {
     this.options.handlers.onOpen?.(connection);
   }
 
-  /** The reason why a connection from this address would be refused, or null. */
-  refusalReason(address: string): string | null {
-    const { maxClientCnxns, maxCnxns, openFilesForClients } = this.options;
+  /** The reason why a connection from this address is refused, or null once there is a place. */
+  claimPlace(address: string): string | null {
+    const { maxClientCnxns, handlers } = this.options;
+    const isAddressFull =
+      maxClientCnxns > 0 && (this.countByAddress.get(address) ?? 0) >= maxClientCnxns;
+    const expendable = this.fullReason && !isAddressFull ? handlers.findExpendable?.() : undefined;
+    if (expendable !== undefined) {
+      const reason = 'it is not admitted, and the port is full';
+      expendable.close(reason);
+      handlers.onClose(expendable, reason);
+      this.open.delete(expendable.id);
+    }
+    if (this.fullReason !== null || !isAddressFull) return this.fullReason;
+    return `this address already has ${maxClientCnxns} connections; raise maxClientCnxns`;
+  }
+
+  private get fullReason(): string | null {
+    const { maxCnxns, openFilesForClients } = this.options;
     const count = this.open.size + this.handshakeCount;
     if (openFilesForClients !== undefined && count >= openFilesForClients) {
       return `the open file limit (ulimit -n) allows only ${openFilesForClients} clients`;
     }
     if (maxCnxns > 0 && count >= maxCnxns) {
       return `the server already has ${maxCnxns} connections; raise maxCnxns`;
-    }
-    if (maxClientCnxns > 0 && (this.countByAddress.get(address) ?? 0) >= maxClientCnxns) {
-      return `this address already has ${maxClientCnxns} connections; raise maxClientCnxns`;
     }
     return null;
   }

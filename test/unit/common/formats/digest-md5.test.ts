@@ -6,6 +6,7 @@ import {
   CLIENT_SERVICE,
   DigestMd5Client,
   DigestMd5Server,
+  hashPasswords,
   QUORUM_SERVICE,
   SASL_TOKEN_BYTES_MAX,
   SaslError,
@@ -16,7 +17,7 @@ const USERS = new Map([['bob', 'pässword']]);
 const BOB = { username: 'bob', password: 'pässword' };
 
 function startExchange(login = BOB, users = USERS, service = CLIENT_SERVICE) {
-  const server = new DigestMd5Server(service, users, 'nonce');
+  const server = new DigestMd5Server(service, hashPasswords(service, users), 'nonce');
   const client = new DigestMd5Client(service, login, 'cnonce');
   return { server, client, response: client.respond(server.challenge()) };
 }
@@ -37,7 +38,11 @@ function foreignResponse(encoding: BufferEncoding, authzid: string, service = CL
 test('both sides compute the example of RFC 2831', () => {
   const realm = 'elwood.innosoft.com';
   const service = { realm, uri: `imap/${realm}`, ignoresAuthzid: false };
-  const server = new DigestMd5Server(service, new Map([['chris', 'secret']]), 'OA6MG9tEQGm2hh');
+  const server = new DigestMd5Server(
+    service,
+    hashPasswords(service, new Map([['chris', 'secret']])),
+    'OA6MG9tEQGm2hh',
+  );
   const login = { username: 'chris', password: 'secret' };
   const client = new DigestMd5Client(service, login, 'OA6MHXh6VqTrRk');
   const response = client.respond(server.challenge());
@@ -80,7 +85,10 @@ test('wrong credentials, replays and responses for another service fail', () => 
     const changed = Buffer.from(`${response}`.replace(from, to));
     assert.throws(() => startExchange().server.verify(changed), message);
   }
-  assert.throws(() => new DigestMd5Server(CLIENT_SERVICE, USERS).verify(response), /wrong nonce/);
+  assert.throws(
+    () => new DigestMd5Server(CLIENT_SERVICE, new Map()).verify(response),
+    /wrong nonce/,
+  );
   server.verify(response);
   assert.throws(() => server.verify(response), /already answered/);
 });
@@ -88,7 +96,7 @@ test('wrong credentials, replays and responses for another service fail', () => 
 test('the client rejects a server that does not know the password, or is another service', () => {
   const { client } = startExchange();
   assert.throws(() => client.verify(Buffer.from(`rspauth=${'0'.repeat(32)}`)), /did not prove/);
-  const challenge = new DigestMd5Server(QUORUM_SERVICE, USERS).challenge();
+  const challenge = new DigestMd5Server(QUORUM_SERVICE, new Map()).challenge();
   assert.throws(() => client.respond(challenge), /realm zk-sasl-md5/);
 });
 

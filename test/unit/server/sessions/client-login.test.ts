@@ -6,7 +6,7 @@ import { loadConfig } from '../../../../node/common/config/load-config.ts';
 import { CLIENT_SERVICE, DigestMd5Client } from '../../../../node/common/formats/digest-md5.ts';
 import { Xid } from '../../../../node/common/jute/xids.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import { SaslUserTable } from '../../../../node/server/sessions/sasl-users.ts';
+import { readJaasUsers } from '../../../../node/server/sessions/access/user-table.ts';
 import { ClientServiceHarness, type TestClient } from '../../../helpers/clients/client-bench.ts';
 import { encodeSaslFrame, LOGIN_MODULE } from '../../../helpers/clients/login-client.ts';
 
@@ -26,7 +26,7 @@ function createSaslHarness(lines: readonly string[] = []): ClientServiceHarness 
   const bench = new ClientServiceHarness(lines);
   const { config } = loadConfig('dataDir=/d\nclientPort=2181', { file: 'zoo.cfg' });
   const jaas = new JaasFile('jaas.conf', `Server { ${LOGIN_MODULE} user_bob="secret"; };`);
-  bench.clients.saslUsers = SaslUserTable.read(jaas, config);
+  bench.clients.access.setJaasUsers(readJaasUsers(jaas, config));
   return bench;
 }
 
@@ -52,7 +52,8 @@ test('requests that wait out an election still need the login, which is never th
     'throttled_op_wait_time=10',
     'request_throttle_drop_stale=false',
   ]);
-  const [anonymous, bob] = [bench.client(), bench.client()];
+  const [anonymous, bob] = [bench.connect(), bench.connect()];
+  for (const client of [anonymous, bob]) client.sendConnectRequest();
   bench.loseLeader();
   bob.send(Xid.auth, { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('bob:secret') });
   bench.clock.time.runFor(100);
@@ -60,7 +61,9 @@ test('requests that wait out an election still need the login, which is never th
   anonymous.send(2, SET_DATA);
   bob.send(3, SET_DATA);
   bench.connectLeader();
-  assert.deepEqual(bench.forwarded, [`3:${OpCode.setData}`]);
+  bench.commitSession();
+  bench.clock.time.runFor(0);
+  assert.deepEqual(bench.forwarded, [`0:${OpCode.createSession}`, `3:${OpCode.setData}`]);
   assert.equal(anonymous.connection.isUsable, false);
 });
 

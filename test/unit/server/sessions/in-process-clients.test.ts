@@ -36,7 +36,7 @@ class UnresponsivePort {
     });
   }
 
-  refusalReason(): string | null {
+  claimPlace(): string | null {
     return this.refusal;
   }
 

@@ -143,7 +143,7 @@ function parseZnode(call: ApiCall, value: unknown, field: string): Imported {
           parseAcl(entries, `${field}.acl`, null),
           call.caller.ids,
           undefined,
-          call.ui.runtime.clients.aclSchemes,
+          call.ui.runtime.clients.access.aclSchemes,
         );
   if (typeof acl === 'number') {
     throw new HttpError(400, `${field}.acl ${VALID_ACL_RULE}.`);

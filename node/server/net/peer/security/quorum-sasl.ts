@@ -10,6 +10,7 @@
 import {
   DigestMd5Client,
   DigestMd5Server,
+  hashPasswords,
   QUORUM_SERVICE,
   SaslError,
   type SaslLogin,
@@ -116,7 +117,10 @@ export class QuorumSasl {
   }
 
   private async authenticatePeer(socket: GuardedSocket): Promise<void> {
-    const server = new DigestMd5Server(QUORUM_SERVICE, this.options.users);
+    const server = new DigestMd5Server(
+      QUORUM_SERVICE,
+      hashPasswords(QUORUM_SERVICE, this.options.users),
+    );
     await receive(socket, AuthStatus.inProgress);
     socket.send(encodeAuthPacket(AuthStatus.inProgress, server.challenge()));
     const { token } = server.verify(await receive(socket, AuthStatus.inProgress));

@@ -1,0 +1,140 @@
+/**
+ * Decides who may use this server, at every entrance. It follows the access znodes of the local
+ * tree, so a change holds from the moment it is applied, and an isolated server honors what it last
+ * knew. A decision is made for a connection, never for a request.
+ */
+import type { LoginConfig } from '../../../common/config/keys/login-keys.ts';
+import {
+  type AccessDocument,
+  decodeAccess,
+  decodeBoardAddresses,
+  EMPTY_ACCESS,
+} from '../../../common/formats/access-document.ts';
+import type { SaslUsers } from '../../../common/formats/digest-md5.ts';
+import { listInterfaces } from '../../../common/names/interfaces.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import type { Log } from '../../../core/log-sink.ts';
+import type { Ids } from '../../../core/request/requests.ts';
+import { ACCESS_PATH, BOARD_ADDRESSES_PATH } from '../../../core/tree/access-znodes.ts';
+import { addressBits, rangeBits } from '../../../core/tree/acl/ip-match.ts';
+import type { Replica } from '../../../storage/replica/replica.ts';
+import { meetsRequiredSchemes } from '../authentication.ts';
+import { RecentRefusals } from './recent-refusals.ts';
+import { UserTable } from './user-table.ts';
+
+export interface AccessOptions {
+  readonly replica: Replica;
+  readonly logins: LoginConfig;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** This board's addresses. Default: those of its network interfaces. */
+  readonly ownAddresses?: () => readonly string[];
+}
+
+const LOOPBACK_RANGES = ['127.0.0.0/8', '::1'].flatMap((it) => rangeBits(it) ?? []);
+const OWN_ADDRESSES_VALID_MS = 1000;
+
+export class AccessControl {
+  readonly users = new UserTable();
+  readonly refusals: RecentRefusals;
+  /** The optional schemes that are enabled. A running leader service shares this array. */
+  readonly aclSchemes: string[];
+  /** Null if its znode is invalid. */
+  document: AccessDocument | null = EMPTY_ACCESS;
+  /** Null unless the JAAS file has had a section for clients. */
+  jaasUsers: SaslUsers | null = null;
+  private readonly options: AccessOptions;
+  private readonly listeners = new Set<() => void>();
+  private allowedRanges: readonly string[] = [];
+  private memberAddresses: ReadonlySet<string | null> = new Set();
+  private own = { addresses: [] as (string | null)[], untilMs: Number.NEGATIVE_INFINITY };
+
+  constructor(options: AccessOptions) {
+    this.options = options;
+    this.refusals = new RecentRefusals(options.clock);
+    this.aclSchemes = [...options.logins.providers];
+    options.replica.onAccessChange = () => this.load();
+    this.load();
+  }
+
+  /** An invalid document may have said so. */
+  get isClosed(): boolean {
+    return this.options.logins.access === 'closed' || this.document?.closed !== false;
+  }
+
+  get requiresLogin(): boolean {
+    return this.options.logins.requiredSchemes.length > 0;
+  }
+
+  /** Without users, a client that tries SASL continues anonymously, as in ZooKeeper. */
+  get offersSasl(): boolean {
+    return this.jaasUsers !== null || this.document?.users.length !== 0;
+  }
+
+  /** Whether a caller with these verified ids may read and write. */
+  admits(address: string, ids: Ids): boolean {
+    if (!meetsRequiredSchemes(ids, this.options.logins)) return false;
+    return !this.isClosed || isVerified(ids) || this.isListed(address);
+  }
+
+  /** Whether the address is a member's or allowed, also in an open ensemble. */
+  isListed(address: string): boolean {
+    return this.isMemberAddress(address) || isInRanges(addressBits(address), this.allowedRanges);
+  }
+
+  isMemberAddress(address: string): boolean {
+    return this.memberAddresses.has(addressBits(address)) || this.isOwnAddress(address);
+  }
+
+  isOwnAddress(address: string): boolean {
+    const bits = addressBits(address);
+    if (bits === null) return false;
+    if (isInRanges(bits, LOOPBACK_RANGES)) return true;
+    const { clock, ownAddresses = () => listInterfaces().map((it) => it.address) } = this.options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs >= this.own.untilMs) {
+      const addresses = ownAddresses().map(addressBits);
+      this.own = { addresses, untilMs: nowMs + OWN_ADDRESSES_VALID_MS };
+    }
+    return this.own.addresses.includes(bits);
+  }
+
+  setJaasUsers(users: SaslUsers | null): void {
+    this.jaasUsers = users ?? (this.jaasUsers && new Map());
+    this.load();
+  }
+
+  /**
+   * `listener` must end whatever is no longer admitted. It may run while a transaction is being
+   * applied, so it must not send a request.
+   */
+  onChange(listener: () => void): Cancel {
+    this.listeners.add(listener);
+    return () => void this.listeners.delete(listener);
+  }
+
+  private load(): void {
+    const { replica, log } = this.options;
+    const znode = replica.tree.get(ACCESS_PATH);
+    const document = znode === undefined ? EMPTY_ACCESS : decodeAccess(znode.data);
+    if (document === null && this.document !== null)
+      log.error('the list of users and allowed addresses is invalid, so it admits nobody');
+    this.document = document;
+    this.allowedRanges = document?.allowed.flatMap((it) => rangeBits(it) ?? []) ?? [];
+    // An invalid document may have removed users of the JAAS file.
+    this.users.update((document && this.jaasUsers) ?? new Map(), document?.users ?? []);
+    const boards = decodeBoardAddresses(replica.tree.get(BOARD_ADDRESSES_PATH)?.data ?? null);
+    this.memberAddresses = new Set(boards?.servers.flatMap((it) => it.addresses.map(addressBits)));
+    if (this.offersSasl && !this.aclSchemes.includes('sasl')) this.aclSchemes.push('sasl');
+    for (const listener of [...this.listeners]) listener();
+  }
+}
+
+/** Anyone can choose a `digest` id. */
+export function isVerified(ids: Ids): boolean {
+  return ids.some(({ scheme }) => scheme === 'sasl' || scheme === 'x509');
+}
+
+function isInRanges(bits: string | null, ranges: readonly string[]): boolean {
+  return bits !== null && ranges.some((range) => bits.startsWith(range));
+}
