@@ -152,3 +152,19 @@ test('connections are refused if they would use up the reserved file descriptors
   await eventually('a slot to become free', () => port.connectionCount === 2);
   assert.equal(fourth.isClosed, false);
 });
+
+test('a full port closes an expendable connection for a new one, and else refuses that', async () => {
+  const expendable: ClientConnection[] = [];
+  const handlers = { onFrame() {}, onFourLetterWord() {}, onClose() {} };
+  const port = await startPort({
+    maxCnxns: 1,
+    handlers: { ...handlers, findExpendable: () => expendable.pop() },
+  });
+  const [, first] = await stalledClient(port);
+  await connect(port);
+  await eventually('the refusal', () => port.stats.refused === 1);
+  expendable.push(first);
+  await connect(port);
+  await eventually('the first connection to close', () => !first.isUsable);
+  assert.deepEqual([port.connectionCount, port.stats.refused], [1, 1]);
+});
