@@ -38,6 +38,8 @@ export interface MqttConfig {
   readonly passwordFile: string | undefined;
   /** Undefined unless `picket.mqtt.writable` lists a path. */
   readonly writes?: MqttWritesConfig;
+  /** `picket.mqtt.public`: the owner accepts that anonymous subscribers get the data. */
+  readonly isPublic?: true;
   /** `picket.mqtt.publish=all`: also publish data that ACLs protect. */
   readonly publishesAll?: true;
   /** The subtrees to publish; the whole tree if undefined. */

@@ -149,8 +149,9 @@ The manual:
   addConfigArgument(program.command('check'))
     .description('validate a configuration file')
     .option('--json', 'print the errors, warnings and notes as JSON', false)
+    .option('--broker', 'fail if anonymous MQTT clients would get the data of a closed ensemble')
     .addHelpText('after', `\nExample:\n  picket check ${CONFIG_DEFAULT}`)
-    .action(async (file: string, options: { json: boolean }) => {
+    .action(async (file: string, options: { json: boolean; broker?: boolean }) => {
       const { runCheck } = await import('./check/check-command.ts');
       setExitCode(await runCheck(file, options));
     });

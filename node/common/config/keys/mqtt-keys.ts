@@ -31,6 +31,7 @@ export function readMqtt(settings: Settings, keys: PicketValues): MqttConfig | u
     username,
     passwordFile,
     ...readMqttWrites(settings, keys),
+    ...(keys['picket.mqtt.public'] && { isPublic: true }),
     ...(keys['picket.mqtt.publish'] === 'all' && { publishesAll: true }),
     ...readSelection(settings, keys),
     ...(keys['picket.mqtt.values'] && { publishesValues: true }),

@@ -138,6 +138,7 @@ export const PICKET_KEYS = {
   }),
   'picket.mqtt.username': text({ ...BRIDGE, traits: ['freeText', 'access'] }),
   'picket.mqtt.passwordFile': file({ ...BRIDGE, traits: [...SECRET_FILE, 'freeText', 'risky'] }),
+  'picket.mqtt.public': boolean(false, { ...BRIDGE, traits: ['access'] }),
   'picket.mqtt.publish': choice('public', ['public', 'all'], {
     ...BRIDGE,
     isCaseSensitive: true,

@@ -32,7 +32,9 @@ import { checkData, checkStart } from '../../management/checks/data-findings.ts'
 import { exposureLines, listExposures } from '../../management/checks/exposures.ts';
 import { checkFile, isRefusedIfNew } from '../../management/checks/judge.ts';
 import { checkStoredMembers } from '../../management/checks/member-findings.ts';
+import { isClosedByKeys, refuseOpenBroker } from '../../management/checks/open-broker.ts';
 import { probePorts } from '../../management/checks/port-findings.ts';
+import { CommandError } from '../../management/command/command-error.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
 import { findServerByConfig } from '../storage/running-server.ts';
@@ -52,13 +54,20 @@ export interface CheckFinding {
   readonly isRefusedIfNew?: true;
 }
 
-export async function runCheck(file: string, { json }: { json: boolean }): Promise<number> {
+export interface CheckOptions {
+  readonly json: boolean;
+  /** Also connect to the MQTT broker, as for a new one. */
+  readonly broker?: boolean;
+}
+
+export async function runCheck(file: string, { json, broker }: CheckOptions): Promise<number> {
   let readResult: ConfigReadResult | undefined;
   let findings: CheckFinding[];
   try {
     const denial = explainDenial(file, true);
     readResult = denial === undefined ? await checkConfig(file) : undefined;
     findings = readResult ? listFindings(readResult) : [{ severity: 'error', text: denial ?? '' }];
+    if (broker && readResult) findings.unshift(...(await checkBroker(readResult.config)));
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     findings = error.problems.map((it) => toFinding('error', it));
@@ -121,6 +130,16 @@ export function domainLines(config: PeerConfig): { warnings: string[]; summary: 
   const { lethal, shared } = analyzeDomains(buildQuorumVerifier(config), config.domains, config);
   const warnings = lethal.map((it) => `${config.file}: ${formatCriticalDomain(it, config)}`);
   return { warnings, summary: shared.map((it) => formatSharedDomain(it, config)) };
+}
+
+async function checkBroker(config: PeerConfig): Promise<CheckFinding[]> {
+  try {
+    if (isClosedByKeys(config)) await refuseOpenBroker(config.mqtt);
+    return [];
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return [{ severity: 'error', key: 'picket.mqtt.public', text: error.message }];
+  }
 }
 
 function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): CheckFinding {

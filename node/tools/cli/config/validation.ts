@@ -1,9 +1,11 @@
 /** Checks a new zoo.cfg before it is written, as `picket check` would after. */
 import type { ConfigProblem } from '../../../common/config/config-error.ts';
 import { type ConfigReadResult, readConfig } from '../../../common/config/load-config.ts';
+import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { keyOf } from '../../../common/config/settings.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
 import { checkFile, isForcible, isRefusedIfNew } from '../../management/checks/judge.ts';
+import { isClosedByKeys, refuseOpenBroker } from '../../management/checks/open-broker.ts';
 import { listLocalPorts, probePorts } from '../../management/checks/port-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { checkFileAccess } from '../check/file-access.ts';
@@ -40,9 +42,24 @@ export async function validate(
   const errors = [...after.findings.problems, ...warnings.filter(isRefused)].map(
     (it) => `${describe(it)}${isForcible(it) ? ', or add --force' : ''}`,
   );
-  if (errors.length === 0) return warnings.map(describe);
+  if (errors.length === 0) {
+    await checkBroker(board, before.config, after.config);
+    return warnings.map(describe);
+  }
   const heading = `nothing was changed, because ${board.file} would not work:`;
   throw CommandError.multiline([heading, ...errors.map((it) => `  ${it}`)].join('\n'));
+}
+
+/** Any other change must work with the broker that an ensemble already has. */
+async function checkBroker(board: LocalBoard, before: PeerConfig, after: PeerConfig) {
+  const exposed = ({ mqtt }: PeerConfig): string =>
+    JSON.stringify([mqtt?.url, mqtt?.username, mqtt?.tls?.keyStore, mqtt?.isPublic]);
+  const isWidened =
+    (after.mqtt?.publishesAll && !before.mqtt?.publishesAll) ||
+    after.mqtt?.writes?.subtrees.some((it) => !before.mqtt?.writes?.subtrees.includes(it));
+  const isBeingClosed = isClosedByKeys(after) && !isClosedByKeys(before);
+  if (exposed(before) === exposed(after) && !isWidened && !isBeingClosed) return;
+  if (isClosedByKeys(after)) await refuseOpenBroker(after.mqtt);
 }
 
 function listOwnPorts({ server }: LocalBoard, before: ConfigReadResult): number[] {
