@@ -54,6 +54,8 @@ export interface ReconfigOptions extends MembershipRules {
 export interface PrepareOptions {
   /** ZooKeeper's `skipACL`: permissions are not checked, but ACLs must still be valid. */
   readonly skipAcl: boolean;
+  /** Whether the ensemble is closed right now. Default: false. */
+  readonly isClosed?: (() => boolean) | undefined;
   /** The optional schemes that any client may name in an ACL. Default: none. */
   readonly aclSchemes?: readonly string[] | undefined;
   /** ZooKeeper's `letAnySaslUserDoX`. */

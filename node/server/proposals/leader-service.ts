@@ -55,6 +55,7 @@ export interface Proposer {
 
 export interface LeaderServiceOptions extends LeaderSessionsOptions {
   readonly skipAcl: boolean;
+  readonly isClosed?: () => boolean;
   readonly aclSchemes?: readonly string[];
   readonly anySaslUser?: string | undefined;
   readonly hasTtlNodes: boolean;
@@ -112,6 +113,7 @@ export class LeaderService implements Upstream {
     this.options = options;
     this.preparer = new Preparer(options.replica.tree, {
       skipAcl: options.skipAcl,
+      isClosed: options.isClosed,
       aclSchemes: options.aclSchemes,
       anySaslUser: options.anySaslUser,
       hasTtlNodes: options.hasTtlNodes,

@@ -390,6 +390,7 @@ export function newLeaderService(
     tickTimeMs: config.tickTimeMs,
     heartbeatRiseMs: () => Math.max(0, zab.heartbeatTimeout.timeoutMs - config.heartbeats.limitMs),
     skipAcl: config.skipAcl,
+    isClosed: () => clients.access.isClosed,
     aclSchemes: clients.access.aclSchemes,
     anySaslUser: config.logins.anySaslUser,
     hasTtlNodes: config.extendedTypesEnabled,
