@@ -2,8 +2,9 @@
  * The Unix socket in the data directory through which the host agent reaches its server. The agent
  * uses it to check liveness, to learn the incarnation ids that dying gasps carry, and to report
  * sensor readings that the server cannot take itself. The server also works without an agent or
- * this socket. A second socket beside it has client connections that are reserved for commands.
+ * this socket. A second socket beside it serves the commands of root as the super user.
  */
+import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
@@ -40,7 +41,7 @@ const CONNECTIONS_MAX = 4;
 export class HostAgentSocket {
   private readonly options: HostAgentSocketOptions;
   private readonly links = new Set<LocalLink>();
-  private readonly servers = new Map<string, net.Server>();
+  private readonly servers = new Set<net.Server>();
   private lastSent = '';
 
   constructor(options: HostAgentSocketOptions) {
@@ -50,15 +51,12 @@ export class HostAgentSocket {
   /** Also resolves if the socket cannot be created, as on some network file systems. */
   async start(): Promise<void> {
     attempt(() => fs.rmSync(path.join(this.options.directory, RESERVE_SOCKET), { force: true }));
-    await this.listen(SERVER_SOCKET, (socket) => this.accept(socket));
+    await this.listen(SERVER_SOCKET, (socket) => this.accept(socket), CONNECTIONS_MAX);
   }
 
-  /**
-   * Call once a connection limit is reached, so that `picket config` can still raise it. Until
-   * then, commands use the client port, and thus notice a change that breaks it.
-   */
-  openReserve(accept: (socket: net.Socket) => void): void {
-    if (!this.servers.has(RESERVE_SOCKET)) void this.listen(RESERVE_SOCKET, accept);
+  /** Call once the server can take client connections. `accept` must limit their number. */
+  async openReserve(accept: (socket: net.Socket) => void): Promise<void> {
+    await this.listen(RESERVE_SOCKET, accept, Number.POSITIVE_INFINITY);
   }
 
   /** Call when the state may have changed. */
@@ -73,23 +71,29 @@ export class HostAgentSocket {
   }
 
   close(): void {
-    for (const server of this.servers.values()) server.close();
+    for (const server of this.servers) server.close();
     for (const link of this.links) link.close();
   }
 
-  private async listen(name: string, accept: (socket: net.Socket) => void): Promise<void> {
+  private async listen(
+    name: string,
+    accept: (socket: net.Socket) => void,
+    connectionsMax: number,
+  ): Promise<void> {
     const { directory, log } = this.options;
     const server = net.createServer(accept);
-    this.servers.set(name, server);
-    server.maxConnections = CONNECTIONS_MAX;
+    this.servers.add(server);
+    server.maxConnections = connectionsMax;
     try {
       const address = localAddress(directory, name);
       // Remove a socket left by a killed server. We hold the lock, so no other server is using it.
       fs.rmSync(address, { force: true });
-      await new Promise<void>((resolve, reject) => {
-        server.once('error', reject);
-        server.listen(address, resolve);
-      });
+      // The socket is created during this call. Nobody may connect before its mode is set.
+      const umask = process.umask(0o077);
+      server.listen(address);
+      process.umask(umask);
+      await once(server, 'listening');
+      // A default ACL on the directory overrides the umask.
       fs.chmodSync(address, 0o600);
     } catch (error) {
       server.close();

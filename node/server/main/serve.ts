@@ -151,7 +151,11 @@ async function serveLocked(
     if (!shutdown.isRequested) await agentSocket.start();
     // Poll the sensors before the first vote, so that a faulty board does not join the ensemble.
     if (!shutdown.isRequested) await board.poll();
-    for (const part of [clientTls, runtime, http]) if (!shutdown.isRequested) await part?.start();
+    const reserve = {
+      start: () => agentSocket.openReserve((it) => runtime.clientPort.acceptReserved(it)),
+    };
+    for (const part of [clientTls, runtime, reserve, http])
+      if (!shutdown.isRequested) await part?.start();
   };
   try {
     // Each port may wait seconds for a name server, which must not delay a shutdown.

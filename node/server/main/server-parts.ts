@@ -180,10 +180,6 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
       for (const part of [backups, users, startFiles]) void part.handle(fields, link);
     },
   });
-  const { clientPort } = runtime;
-  clientPort.onLimit = () => {
-    if (!shutdown.isRequested) agentSocket.openReserve((it) => clientPort.acceptReserved(it));
-  };
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
   const faultHistory = (): string =>

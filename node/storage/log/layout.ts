@@ -21,7 +21,7 @@ export const POWER_FILE_NAME = 'picket-power.json';
 export const POWER_SOCKET = 'picket-power.sock';
 /** The server listens here for the host agent. */
 export const SERVER_SOCKET = 'picket-peer.sock';
-/** A server that has reached a connection limit serves its own board's commands here. */
+/** The server serves root's commands here, as the super user, also at a connection limit. */
 export const RESERVE_SOCKET = 'picket-reserve.sock';
 /** Exists from locking the directory until a clean shutdown. */
 export const CRASH_MARKER_NAME = 'picket.lock';

@@ -89,12 +89,13 @@ export interface ClientPortOptions extends Endpoint {
   readonly wallClockMs?: () => number;
 }
 
+/** Enough for `picket config` to raise a connection limit. */
+const RESERVED_MAX = 8;
+
 export class ClientPort {
   readonly stats = new PortStats();
   readonly listener: Listener;
   readonly secureListener: Listener | undefined;
-  /** Called for each connection that a limit refuses. */
-  onLimit: (() => void) | undefined;
   private readonly options: ClientPortOptions;
   private readonly timers: Timers;
   private readonly logLimiter: LogLimiter;
@@ -186,12 +187,15 @@ export class ClientPort {
     return connectInProcess(options, (socket) => this.accept(socket, 'inProcess'));
   }
 
-  /** Serves `socket` as the super user on loopback, regardless of the connection limits. */
+  /** Serves `socket` as the super user on loopback. A full port still takes a few of these. */
   acceptReserved(socket: Socket): void {
     socket.on('error', () => undefined);
-    const remote = formatJavaAddress('127.0.0.1', 0);
-    if (this.isClosed) socket.destroy();
-    else this.addConnection('reserved', { socket, remote, isOwner: true });
+    const place = this.fullReason === null ? 'owner' : 'reserved';
+    const count = this.countByAddress.get(place) ?? 0;
+    if (this.isClosed || (place === 'reserved' && count >= RESERVED_MAX))
+      return void socket.destroy();
+    this.countByAddress.set(place, count + 1);
+    this.addConnection(place, { socket, remote: formatJavaAddress('127.0.0.1', 0), isOwner: true });
   }
 
   private newListener(setting: Exclude<Origin, 'inProcess'>, at: Endpoint): Listener {
@@ -222,7 +226,6 @@ export class ClientPort {
     const refusal = this.claimPlace(address);
     if (refusal !== null) {
       this.stats.refused += 1;
-      this.onLimit?.();
       const log = countRefusal(this.options.log, {
         cause: 'clientLimit',
         address,

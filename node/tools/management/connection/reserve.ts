@@ -1,4 +1,4 @@
-/** Reaches this board's server although its clients have used up its connections. */
+/** Reaches this board's server as the super user, and regardless of its connection limits. */
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
@@ -10,7 +10,7 @@ import { accessErrorCode } from '../../../storage/log/denied-access.ts';
 import { RESERVE_SOCKET } from '../../../storage/log/layout.ts';
 import type { Target } from './target.ts';
 
-/** Dials `own` through the reserve socket, which the server opens at its first refusal. */
+/** Dials `own` through the socket in the data directory, if this user may open it. */
 export function withReserve(target: Target, dataDir: string, own: HostPort | undefined): Target {
   if (own === undefined) return target;
   const connect: Dial = () => net.connect(localAddress(dataDir, RESERVE_SOCKET));

@@ -11,6 +11,7 @@ import { clientAddressOf } from '../../../core/zab/membership/client-address.ts'
 import { sidsWithRole } from '../../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import type { BrdsResponse } from '../../../server/admin/words/boards.ts';
+import { probePort } from '../../../server/ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../../server/ensemble/query-server.ts';
 import { reportedDomains } from '../../../server/ensemble/reported-members.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -51,8 +52,13 @@ export async function queryOwnPort({
 }: LocalBoard): Promise<StatusResponse | undefined> {
   const context = { opensSession: false, board: boardAccessOf(config) };
   const target = await resolveCommandTarget(command, {}, context);
-  const [endpoint] = withReserve(target, config.dataDir, target.hosts[0]).hosts;
-  return endpoint && (await queryServer(endpoint));
+  const [port] = target.hosts;
+  const response = port && (await queryServer(port));
+  if (!port || response?.kind !== 'noResponse' || response.tlsProblem) return response;
+  // Only a port that is full accepts a connection, and closes it without a word. The socket must
+  // not hide any other failure, or `picket config` would keep a change that locks the clients out.
+  const [socket] = withReserve(target, config.dataDir, port).hosts;
+  return socket && (await probePort(port)) === 'open' ? await queryServer(socket) : response;
 }
 
 /** Waits until this board's server serves, and has all data that a vote needs. */
