@@ -18,6 +18,7 @@ import {
   serverOption,
 } from '../management/connection/connection-options.ts';
 import { packageVersion } from '../management/package-files.ts';
+import { addAccessCommands } from './access/access-options.ts';
 import { addBackupCommands } from './backup/backup-options.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardCommandOptions } from './board/board-command.ts';
@@ -48,7 +49,6 @@ import {
   SERVERS_MAX,
 } from './up/plan.ts';
 import type { UpArguments } from './up/up-command.ts';
-import { addUserCommands } from './user/user-options.ts';
 
 /**
  * `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code.
@@ -185,7 +185,7 @@ The manual:
 
   addConfigCommands(program, setExitCode);
   addRestartCommand(program, setExitCode);
-  addUserCommands(program, setExitCode);
+  addAccessCommands(program, setExitCode);
 
   addQueryCommand(program, 'spare', 'any servers of the ensemble')
     .description('check whether a board is safe to take down')

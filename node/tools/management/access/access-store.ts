@@ -1,0 +1,113 @@
+/** Reads and changes the ensemble's users and allowed addresses, in a session of the super user. */
+import { isDeepStrictEqual } from 'node:util';
+import { type Client, isError } from '../../../client/library/index.ts';
+import { boardCommand } from '../../../common/config/remedies.ts';
+import {
+  type AccessDocument,
+  decodeAccess,
+  EMPTY_ACCESS,
+  encodeDocument,
+} from '../../../common/formats/access-document.ts';
+import { ACCESS_PATH } from '../../../core/tree/access-znodes.ts';
+import { ExitCode } from '../../../server/runtime/exit-codes.ts';
+import type { LocalBoard } from '../board/local-board.ts';
+import { CommandError } from '../command/command-error.ts';
+import { accessEnsemble } from '../members/ensemble-state.ts';
+
+export type AccessBoard = Pick<LocalBoard, 'config' | 'command' | 'file'>;
+
+export interface AccessChange {
+  /** What the edit was applied to. */
+  readonly before: AccessDocument;
+  readonly after: AccessDocument;
+  readonly changed: boolean;
+}
+
+export interface UpdateOptions {
+  /** Only compute the result. */
+  readonly dryRun?: boolean | undefined;
+  /** Stands in for an invalid document, which is otherwise an error. */
+  readonly ifInvalid?: AccessDocument | undefined;
+  /** Runs before each write, and may throw to prevent it. */
+  readonly check?: ((change: AccessChange) => Promise<void>) | undefined;
+}
+
+/** Every server parses the whole document after each change. */
+export const ENTRIES_MAX = 1000;
+const ATTEMPTS_MAX = 50;
+/** `SUPER_ONLY_ACL`, as the library writes it. */
+const ACL = [{ scheme: 'world', id: 'anyone', perms: '' }];
+
+export class AccessStore {
+  readonly client: Client;
+  private readonly board: AccessBoard;
+
+  /** Runs `work` in a session on this board's server. Without a quorum, throws CommandError. */
+  static async open<T>(board: AccessBoard, work: (store: AccessStore) => Promise<T>): Promise<T> {
+    const ensemble = await accessEnsemble(board);
+    return await ensemble.withClient(undefined, (client) => work(new AccessStore(board, client)));
+  }
+
+  constructor(board: AccessBoard, client: Client) {
+    this.board = board;
+    this.client = client;
+  }
+
+  async read(ifInvalid?: AccessDocument): Promise<AccessDocument> {
+    return (await this.readVersion(ifInvalid)).before;
+  }
+
+  /** `edit` runs again if another command got in between, or if a reply was lost. */
+  async update(
+    edit: (document: AccessDocument) => AccessDocument,
+    { dryRun, ifInvalid, check }: UpdateOptions = {},
+  ): Promise<AccessChange> {
+    let unanswered: AccessChange | undefined;
+    for (let attempt = 1; ; attempt += 1) {
+      const { before, version } = await this.readVersion(ifInvalid);
+      const isValid = before !== ifInvalid;
+      if (isValid && unanswered && isDeepStrictEqual(before, unanswered.after)) return unanswered;
+      const after = edit(before);
+      const change = { before, after, changed: !isValid || !isDeepStrictEqual(before, after) };
+      if (!change.changed) return change;
+      checkSize(change);
+      await check?.(change);
+      if (dryRun) return change;
+      try {
+        const data = encodeDocument(after);
+        if (version === undefined) await this.client.create(ACCESS_PATH, data, { acl: ACL });
+        else await this.client.set(ACCESS_PATH, data, { version });
+        return change;
+      } catch (error) {
+        if (attempt === ATTEMPTS_MAX || !isError(error)) throw error;
+        if (error.outcome === 'unknown') unanswered = change;
+        else if (!['BadVersion', 'NodeExists', 'NoNode'].includes(error.code)) throw error;
+      }
+    }
+  }
+
+  private async readVersion(ifInvalid: AccessDocument | undefined) {
+    const znode = await this.client.get(ACCESS_PATH, { sync: true });
+    const before = znode === null ? EMPTY_ACCESS : (decodeAccess(znode.data) ?? ifInvalid);
+    if (before !== undefined) return { before, version: znode?.stat.version };
+    throw new CommandError(
+      `${ACCESS_PATH} is invalid, so no user or allowed address is admitted`,
+      ExitCode.rejected,
+      `To start again with empty lists, run ${boardCommand(this.board, 'access close --reset')}`,
+    );
+  }
+}
+
+function checkSize({ before, after }: AccessChange): void {
+  for (const [list, name] of [
+    ['allowed', 'allowed addresses and networks'],
+    ['users', 'users'],
+  ] as const) {
+    const { length } = after[list];
+    if (length > ENTRIES_MAX && length > before[list].length)
+      throw new CommandError(
+        `an ensemble has at most ${ENTRIES_MAX} ${name}; remove some first`,
+        ExitCode.rejected,
+      );
+  }
+}

@@ -1,0 +1,60 @@
+/** The users in the ensemble's access document, which holds only hashes of their passwords. */
+import { isDeepStrictEqual } from 'node:util';
+import type { AccessDocument, StoredUser } from '../../../common/formats/access-document.ts';
+import { CLIENT_SERVICE, hashPassword } from '../../../common/formats/digest-md5.ts';
+import { type AccessBoard, type AccessChange, AccessStore } from './access-store.ts';
+
+export type Passwords = StoredUser['passwords'];
+
+/** Adds the user, or replaces its passwords. The caller checks the name and the password. */
+export function storeUser(
+  board: AccessBoard,
+  name: string,
+  password: string,
+): Promise<AccessChange> {
+  return AccessStore.open(board, (store) => store.update((it) => withPassword(it, name, password)));
+}
+
+/** Undefined without an entry, and empty for a removed user of a JAAS file. */
+export function passwordsOf({ users }: AccessDocument, name: string): Passwords | undefined {
+  return users.find((it) => it.name === name)?.passwords;
+}
+
+/** Keeps the `older` passwords too. If it is the newest already, an overlap goes on. */
+export function withPassword(
+  document: AccessDocument,
+  name: string,
+  password: string,
+  older: Passwords = [],
+): AccessDocument {
+  const hashes = hashesOf(name, password);
+  if (isDeepStrictEqual(passwordsOf(document, name)?.[0], hashes)) return document;
+  return withUser(document, name, [hashes, ...older.filter((it) => it[0] !== hashes[0])]);
+}
+
+/** Undefined removes the entry. */
+export function withUser(
+  document: AccessDocument,
+  name: string,
+  passwords: Passwords | undefined,
+): AccessDocument {
+  const { users } = document;
+  const index = users.findIndex((it) => it.name === name);
+  const entry = passwords === undefined ? [] : [{ name, passwords }];
+  const changed = index === -1 ? [...users, ...entry] : users.toSpliced(index, 1, ...entry);
+  return { ...document, users: changed };
+}
+
+/** The names that can log in, sorted. */
+export function listUsers({ users }: AccessDocument, jaasUsers: Iterable<string>): string[] {
+  const names = new Set(jaasUsers);
+  for (const { name, passwords } of users) {
+    if (passwords.length > 0) names.add(name);
+    else names.delete(name);
+  }
+  return [...names].sort();
+}
+
+export function hashesOf(username: string, password: string): string[] {
+  return hashPassword(CLIENT_SERVICE, { username, password });
+}
