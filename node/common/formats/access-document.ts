@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { addressBits, rangeBits } from '../../core/tree/acl/ip-match.ts';
 import { attempt } from './optional-files.ts';
-import { decode, integer, object, type Schema } from './schema.ts';
+import { decode, integer, object, optional, type Schema } from './schema.ts';
 
 export interface AccessDocument {
   /** Closes the ensemble, also on servers whose `picket.access` does not. */
@@ -20,7 +20,14 @@ export interface StoredUser {
 }
 
 export interface BoardAddresses {
-  readonly servers: readonly { readonly sid: number; readonly addresses: readonly string[] }[];
+  readonly servers: readonly AddressEntry[];
+}
+
+export interface AddressEntry {
+  readonly sid: number;
+  /** Its host in the stored configuration, if any. Another host means another board. */
+  readonly host?: string;
+  readonly addresses: readonly string[];
 }
 
 /** What a tree without the document means. */
@@ -34,7 +41,13 @@ const ACCESS: Schema<AccessDocument> = object({
   users: v.array(object({ name: v.string(), passwords: v.array(v.array(HASH)) })),
 });
 const BOARD_ADDRESSES: Schema<BoardAddresses> = object({
-  servers: v.array(object({ sid: integer(), addresses: v.array(parsableBy(addressBits)) })),
+  servers: v.array(
+    object({
+      sid: integer(),
+      host: optional(v.string()),
+      addresses: v.array(parsableBy(addressBits)),
+    }),
+  ),
 });
 
 /** Null if any part is invalid: a dropped entry could admit someone. */

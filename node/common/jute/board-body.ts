@@ -3,6 +3,7 @@
  * are ignored. They are sent only to peers that have announced support.
  */
 
+import { type AddressReport, pickAddresses } from '../../core/boards/address-report.ts';
 import { type BoardDetails, pickBoardDetails } from '../../core/boards/board-details.ts';
 import { parseBoardFacts } from '../../core/boards/board-facts.ts';
 import {
@@ -58,7 +59,13 @@ export function decodeBoardBody(bytes: Uint8Array): BoardReport {
     ...(fields.has('voting') && { voting: readVoting(toFieldMap(fields.get('voting'))) }),
     ...(fields.has('volunteersFor') && { volunteersFor: readText(fields, 'volunteersFor') }),
     ...readDialRound(fields),
+    ...(fields.has('access') && { access: readAccess(toFieldMap(fields.get('access'))) }),
   };
+}
+
+function readAccess(fields: ReadonlyMap<string, unknown>): AddressReport {
+  const addresses = pickAddresses(readList(fields, 'addresses'));
+  return { addresses, isClosed: fields.get('isClosed') === true };
 }
 
 function readDialRound(fields: ReadonlyMap<string, unknown>): { dialRound?: number } {

@@ -14,6 +14,14 @@ export function listInterfaces(): (os.NetworkInterfaceInfo & { name: string })[]
   }
 }
 
+/** The interfaces of container and VM engines, whose addresses repeat on every machine. */
+const ENGINE_INTERFACE = /^(?:veth|(?:docker|podman|cni|cni-podman|virbr|lxcbr)\d|br-[\da-f]{12}$)/;
+
+/** The addresses from which this board's programs may reach other boards. */
+export function listBoardAddresses(): string[] {
+  return listInterfaces().flatMap((it) => (ENGINE_INTERFACE.test(it.name) ? [] : it.address));
+}
+
 /** The local addresses in the same subnet as `remote`. */
 export function findAddressesNear(remote: string): string[] {
   return listInterfaces().flatMap(({ address, cidr }) => (isInSubnet(remote, cidr) ? address : []));

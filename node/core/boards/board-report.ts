@@ -1,5 +1,6 @@
 /** The health reports that servers exchange, and the ensemble view that is built from them. */
 import type { Zxid } from '../zxid.ts';
+import type { AddressReport } from './address-report.ts';
 import type { BoardDetails } from './board-details.ts';
 import type { BoardFacts } from './board-facts.ts';
 import type { VoterStatus } from './self-care.ts';
@@ -50,6 +51,8 @@ export interface BoardReport extends BoardDetails {
   readonly volunteersFor?: string;
   /** From a voter with that key: the leader's last round of dial tests that it has completed. */
   readonly dialRound?: number;
+  /** Absent from a server that cannot close. */
+  readonly access?: AddressReport;
 }
 
 /** The failure domains that a board's own zoo.cfg gives it. */

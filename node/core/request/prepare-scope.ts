@@ -3,6 +3,7 @@
 import { invariant } from '../invariant.ts';
 import { LIMITS, type Limits } from '../limits.ts';
 import type { SessionId } from '../session-id.ts';
+import { isAccessPath } from '../tree/access-znodes.ts';
 import { aclBytes, checkAcl, fixupAcl } from '../tree/acl/access.ts';
 import type { AclList } from '../tree/acl/acl.ts';
 import type { DataTree } from '../tree/data-tree.ts';
@@ -128,6 +129,8 @@ export class PrepareScope {
    * as QuotaExceeded, kazoo 2.8 closes its connection permanently and the application hangs.
    */
   growthError(path: string, bytesDiff: number, countDiff: number): ErrorCode {
+    // A full tree must still admit the clients that can empty it.
+    if (isAccessPath(path)) return ErrorCode.ok;
     const isGrowing = bytesDiff > 0 || countDiff > 0;
     if (isGrowing && this.options.isTreeFull?.(this.tree) === true) return ErrorCode.systemError;
     const { enforcesQuota = true, onQuotaExcess } = this.options;

@@ -19,6 +19,7 @@ import { Preparer } from '../../core/request/prepare.ts';
 import type { ReconfigOptions, TxnSizes } from '../../core/request/prepare-scope.ts';
 import type { Ids, Request, WriteRequest } from '../../core/request/requests.ts';
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
+import { SUPER_ONLY_ACL } from '../../core/tree/access-znodes.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { AgeOf } from '../../core/tree/transient-nodes.ts';
 import type { Txn, TxnHeader } from '../../core/tree/txn.ts';
@@ -101,7 +102,8 @@ export class LeaderService implements Upstream {
   /** Numbers the writes as they arrive, because a handshake overtakes those that are queued. */
   private lastRequestNumber = 0;
   private cancelScan: Cancel | null = null;
-  private ownReconfig: { readonly zxid: Zxid; readonly done: ReconfigCallback } | null = null;
+  /** What to do when one of this server's own requests is applied. */
+  private readonly ownRequests = new Map<Zxid, (isApplied: boolean) => void>();
   private isStopped = false;
   private disconnectedLink: number | null = null;
   private readonly transients: TransientExpiry;
@@ -186,7 +188,17 @@ export class LeaderService implements Upstream {
       configVersion,
     };
     const zxid = this.proposeRequest(NO_SESSION, NO_CXID, request, SUPER_USER, UNCHECKED);
-    if (zxid !== null) this.ownReconfig = { zxid, done };
+    if (zxid !== null) this.ownRequests.set(zxid, (isApplied) => done(isApplied ? zxid : null));
+  }
+
+  /** Creates or overwrites a znode that only the super user can read. `done` is as above. */
+  writeAccessZnode(path: string, data: Uint8Array, done: (isWritten: boolean) => void): void {
+    const request: WriteRequest =
+      this.options.replica.tree.get(path) === undefined
+        ? { type: OpCode.create, path, data, acl: SUPER_ONLY_ACL, flags: 0, ttlMs: 0 }
+        : { type: OpCode.setData, path, data, version: -1 };
+    const zxid = this.proposeRequest(NO_SESSION, NO_CXID, request, SUPER_USER, UNCHECKED);
+    if (zxid !== null) this.ownRequests.set(zxid, done);
   }
 
   // Upstream: local clients
@@ -302,8 +314,10 @@ export class LeaderService implements Upstream {
     if (this.expiry.onApplied(header.zxid)) {
       this.options.clock.afterIteration(() => this.expiry.propose());
     }
-    if (header.zxid === this.ownReconfig?.zxid)
-      this.ownReconfig.done(txn.type === OpCode.reconfig ? header.zxid : null);
+    if (this.ownRequests.size > 0) {
+      this.ownRequests.get(header.zxid)?.(txn.type !== OpCode.error);
+      this.ownRequests.delete(header.zxid);
+    }
     if (txn.type === OpCode.closeSession) this.sessions.closeApplied(header.session);
   }
 

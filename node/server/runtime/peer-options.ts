@@ -50,6 +50,8 @@ export interface PeerRuntimeOptions {
   readonly clock: Clock;
   /** Default: the system network. The simulator supplies a virtual one. */
   readonly network?: Network;
+  /** This board's addresses. Default: those of its network interfaces. */
+  readonly ownAddresses?: () => readonly string[];
   /** The key for dying gasps; without it, none are sent or accepted. */
   readonly clusterKey?: ClusterKey;
   /** TLS and SASL between servers. If omitted, the links are unprotected. */

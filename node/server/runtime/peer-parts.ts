@@ -273,13 +273,14 @@ export function newZabPeer(
 }
 
 export function newClientService(
-  { config, clusterKey, clock, log }: PeerRuntimeOptions,
+  { config, clusterKey, clock, log, ownAddresses }: PeerRuntimeOptions,
   limits: Limits,
   replica: Replica,
   zab: ZabPeer,
 ): ClientService {
   return new ClientService({
     ...buildClientOptions(config, zab.verifier.participants.size),
+    ...(ownAddresses && { ownAddresses }),
     clusterKey,
     limits,
     replica,

@@ -159,6 +159,7 @@ export class PeerRuntime {
     this.monitor = wiring.newBoardMonitor();
     this.guard = wiring.newDivergenceGuard(loaded);
     this.clients = newClientService(options, this.limits, this.replica, this.zab);
+    this.clients.access.onChange(() => this.boards.addresses.update());
     this.net = wiring.newEnsembleNet();
     const { limits, zab, net, replica, ages, clients, pauses } = this;
     const parts = { options, limits, zab, net, replica, ages, clients, pauses, step };
@@ -482,6 +483,7 @@ export class PeerRuntime {
         );
         this.memberList?.update();
         this.splitBrainGuard.onMembership();
+        this.boards.addresses.update();
         return this.options.hooks.onMembers?.();
       case 'fromLearner':
         this.guard.onLearnerMessage(output.link, output.sid, output.message);

@@ -6,6 +6,7 @@
 import path from 'node:path';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
+import { listBoardAddresses } from '../../common/names/interfaces.ts';
 import { describePowerSupply } from '../../common/signals/signal-format.ts';
 import type { DataStatus } from '../../core/boards/self-care.ts';
 import type { TransferCause } from '../../core/zab/inputs.ts';
@@ -17,6 +18,7 @@ import type { Store } from '../../storage/replica/store.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
 import { systemNetwork } from '../net/system-network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
+import type { ClientService } from '../sessions/client-service.ts';
 import { BoardMonitor, type MonitoredServer } from './board/board-monitor.ts';
 import { BoardReports } from './board/board-reports.ts';
 import { REJOIN_TIMEOUTS } from './board/rejoin-backoff.ts';
@@ -35,6 +37,7 @@ import { WaitMonitor } from './waiting/wait-monitor.ts';
 interface WiredRuntime extends MonitoredServer {
   readonly peer: ZabPeer;
   readonly replica: Replica;
+  readonly clients: ClientService;
   readonly metrics: MetricsRegistry;
   readonly slowFlushes: SlowFlushMonitor;
   readonly boards: BoardReports;
@@ -122,6 +125,15 @@ export class PeerWiring {
       certificates: options.certificates,
       stats: options.stats,
       voters: { config, zab, clock, log, leaderService: () => runtime.leaderService },
+      addresses: {
+        config,
+        zab,
+        clock,
+        ownAddresses: options.ownAddresses ?? listBoardAddresses,
+        isClosed: () => runtime.clients.access.isClosed,
+        tree: () => runtime.replica.tree,
+        leaderService: () => runtime.leaderService,
+      },
       data: () => runtime.dataStatus,
       dialCheck: () => net()?.dialCheck,
       transferLeadership: (reason, cause) => runtime.transferLeadership(reason, cause),

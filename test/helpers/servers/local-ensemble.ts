@@ -39,6 +39,7 @@ export interface LocalEnsembleOptions {
   /** Preassigned sids and ports, for an ensemble with foreign members. */
   readonly members?: readonly Member[];
   readonly foreign?: readonly ServerLine[];
+  readonly overrides?: (sid: number) => Partial<PeerRuntimeOptions>;
 }
 
 export class LocalServer {
@@ -129,7 +130,7 @@ export class LocalEnsemble {
   private constructor(
     members: readonly Member[],
     ports: readonly number[],
-    { config = [], foreign = [], hasClientPort = true }: LocalEnsembleOptions,
+    { config = [], foreign = [], hasClientPort = true, overrides }: LocalEnsembleOptions,
   ) {
     this.dir = tempDir();
     const all = [...members, ...foreign].sort((a, b) => a.sid - b.sid);
@@ -147,7 +148,7 @@ export class LocalEnsemble {
         ...(all.length > 1 ? serverLines(all) : []),
         ...config,
       ];
-      return new LocalServer(sid, lines.join('\n'));
+      return new LocalServer(sid, lines.join('\n'), overrides?.(sid));
     });
   }
 

@@ -16,6 +16,7 @@ import type { Input } from '../../../core/zab/inputs.ts';
 import type { BoardsMessage, ZabMessage } from '../../../core/zab/messages.ts';
 import { observerSlowdown } from '../../../core/zab/observers.ts';
 import type { Role } from '../../../core/zab/outputs.ts';
+import { AddressRecord } from './address-record.ts';
 import { BoardSummaries, computeLag } from './board-summaries.ts';
 import { BoardViews } from './board-views.ts';
 import { DamageTransfer } from './damage-transfer.ts';
@@ -34,6 +35,7 @@ import { VoterRisks } from './voter-risks.ts';
 export const POLL_MS = 1000;
 
 export class BoardReports {
+  readonly addresses: AddressRecord;
   private readonly options: BoardReportsOptions;
   private readonly permissions: HaltPermissions;
   private readonly voters: VoterReports;
@@ -63,6 +65,7 @@ export class BoardReports {
       onCommitted: () => this.refresh(),
     });
     this.known = new KnownBoards(options);
+    this.addresses = new AddressRecord(options.addresses, (sid) => this.known.linkOf(sid));
     this.preferred = new PreferredLeader(options, this.known, (sid) => this.risks.isHealthy(sid));
     this.local = new LocalReport(options, this.known, this.voters, this.preferred);
     this.risks = new VoterRisks(options, this.known, this.voters, this.permissions, this.preferred);
@@ -92,6 +95,7 @@ export class BoardReports {
     this.known.received.clear();
     this.permissions.clear();
     this.voters.handleRoleChange();
+    this.addresses.handleRoleChange();
     this.known.leaderView = null;
     this.schedule = new ViewSchedule(this.known.nowMs);
     this.markChanged();
@@ -129,6 +133,7 @@ export class BoardReports {
     // `picket members add` may be about to ask whether this server has the key.
     if (!this.options.zab.verifier.isParticipant(sid)) this.lockout.checkDials();
     this.known.recordHalt(sid, report);
+    this.addresses.handleReport(sid, link, report.access);
     if (report.voting) this.voters.recordDomains(sid, report.voting.domains);
     for (const halt of report.ends) this.known.recordRelayedHalt(halt);
     this.permissions.handleRequest(sid, link, report, this.risks.dependableVoters());
@@ -244,6 +249,7 @@ export class BoardReports {
     this.lockout.checkDials();
     this.lockout.endLockout();
     this.known.renewLastOnline();
+    if (this.addresses.poll()) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (this.local.checkStorage()) this.markChanged();
     const { isEncrypted, data } = this.options;
     const { state: dataState, reason, onRestart } = data?.() ?? {};
@@ -283,8 +289,10 @@ export class BoardReports {
       const stats = allStats.get(board.sid);
       return stats === undefined ? board : { ...board, stats };
     };
-    if (zab.leading === null)
-      return toLeader({ type: 'board', report: withStats(this.local.report()) });
+    if (zab.leading === null) {
+      const report = { ...this.local.report(), access: this.addresses.own };
+      return toLeader({ type: 'board', report: withStats(report) });
+    }
     const message: BoardsMessage = {
       type: 'boards',
       news: this.summaries.currentSummaries().map(withStats),

@@ -13,6 +13,7 @@ import type { ZabMessage } from '../../../core/zab/messages.ts';
 import type { ZabPeer } from '../../../core/zab/peer.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import type { DialCheck } from '../../net/peer/dial-check.ts';
+import type { AddressRecordOptions } from './address-record.ts';
 import type { VoterParts } from './voter-reports.ts';
 
 export interface BoardReportsOptions {
@@ -59,6 +60,7 @@ export interface BoardReportsOptions {
   readonly stats?: (() => ServerStats) | undefined;
   readonly dialCheck?: () => DialCheck | undefined;
   readonly voters: VoterParts;
+  readonly addresses: AddressRecordOptions;
   readonly transferLeadership?: (reason: string, cause?: TransferCause) => void;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
