@@ -44,6 +44,7 @@ import { HttpPorts, httpReservedFiles } from './http-ports.ts';
 import { LastBackup } from './last-backup.ts';
 import { LocalBackups } from './local-backups.ts';
 import { openPeerSecurity } from './peer-security.ts';
+import { guardRollback } from './rollback-guard.ts';
 import { examineServer, type SelfCheckOptions } from './self-check.ts';
 import { type SensorLoopListener, SensorLoopReader } from './sensor-loop-files.ts';
 import { formatServerStatus } from './server-status.ts';
@@ -143,6 +144,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
       onRole: (role, leader, epoch) => {
         bridge?.hooks.onRole(role, leader, epoch);
         events.recordRole(runtime.peer.elections, role !== 'looking');
+        updateRollbackGuard();
       },
       onVote: (sid, boot) => events.servers.onVote(sid, boot),
       onElectionLinkDown: (sid) => events.servers.onLinkDown(sid),
@@ -159,6 +161,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
   const sampler: StatsSampler = new StatsSampler(runtime, context);
   runtime.clients.audit = audit;
   runtime.clients.access.setJaasUsers(saslUsers);
+  const updateRollbackGuard = guardRollback(runtime, log);
   const users = new UserReload(config, runtime.clients.access, log, (current) => {
     Object.assign(fingerprints, privateSettings(current, clusterKey));
     Object.assign(lines, { [JAAS_FILE_KEY]: linePrints(current)[JAAS_FILE_KEY] });

@@ -37,6 +37,7 @@ import {
 import { type DirectoryLock, type LockOptions, lockDirectories } from './lock/lock-file.ts';
 import { OsDisk } from './os-disk.ts';
 import { inheritOwner } from './private-files.ts';
+import { readRecoveryFile } from './recovery-file.ts';
 import { readRepairFence } from './repair-fence.ts';
 
 /** Entries that file systems and desktops create on an otherwise empty disk. */
@@ -95,8 +96,9 @@ export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
 }
 
 function requireUsableFiles(journalDirectory: string, snapshotDirectory: string): void {
-  const recoveryPlan = path.join(path.dirname(snapshotDirectory), RECOVERY_PLAN_NAME);
-  if (fs.existsSync(recoveryPlan)) throw new RecoveryUnfinishedError(recoveryPlan);
+  const dataDir = path.dirname(snapshotDirectory);
+  if (readRecoveryFile(dataDir).plan !== null)
+    throw new RecoveryUnfinishedError(path.join(dataDir, RECOVERY_PLAN_NAME));
   // Check now, or the server would fail at its first snapshot.
   for (const directory of [journalDirectory, snapshotDirectory]) {
     if (fs.existsSync(directory)) requireAccess(directory);

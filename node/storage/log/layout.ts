@@ -28,7 +28,7 @@ export const CRASH_MARKER_NAME = 'picket.lock';
 export const KERNEL_LOCK_NAME = 'picket.flock';
 /** Staging directory of an import. The first server to start removes it. */
 export const STAGING_NAME = 'picket.unfinished';
-/** The plan of a `picket recover` that is in progress. No server starts while it exists. */
+/** No server starts while this holds the plan of a `picket recover`: see recovery-file.ts. */
 export const RECOVERY_PLAN_NAME = 'picket.recovery';
 /** Followed by a dot and a number. */
 export const SET_ASIDE_NAME = 'set-aside';

@@ -12,7 +12,6 @@ import {
   DIVERGED_NAME,
   ENSEMBLE_FILE_NAME,
   JOURNAL_NAME,
-  RECOVERY_PLAN_NAME,
   SET_ASIDE_NAME,
   SNAPSHOTS_NAME,
   SUPERSEDED_FILE_NAME,
@@ -20,6 +19,7 @@ import {
 } from '../log/layout.ts';
 import { lockDirectories } from '../log/lock/lock-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
+import { updateRecoveryFile } from '../log/recovery-file.ts';
 import { keptDirectoryOf } from '../log/snapshots/kept-names.ts';
 
 const PREFIX = `${SET_ASIDE_NAME}.`;
@@ -37,7 +37,7 @@ export function lockAndSetAside(dirs: DataDirs): MovedData {
   try {
     const moved = setAside(dirs);
     // An empty server has nothing left to recover.
-    fs.rmSync(path.join(dirs.dataDir, RECOVERY_PLAN_NAME), { force: true });
+    updateRecoveryFile(dirs.dataDir, { plan: null });
     return moved;
   } finally {
     lock.release();

@@ -32,6 +32,7 @@ import {
   VOTERS_FILE_NAME,
 } from '../../../storage/log/layout.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
+import { readRecoveryFile, updateRecoveryFile } from '../../../storage/log/recovery-file.ts';
 import { keptDirectoryOf } from '../../../storage/log/snapshots/kept-names.ts';
 import { readKept, releaseKeptIfEnough } from '../../../storage/log/snapshots/kept-space.ts';
 import {
@@ -59,8 +60,9 @@ const disk = new OsDisk();
 /** The plan of an interrupted run, or null. */
 export function readPlan(dataDir: string): RecoveryPlan | null {
   const file = path.join(dataDir, RECOVERY_PLAN_NAME);
-  if (!fs.existsSync(file)) return null;
-  const plan = decodePlan(fs.readFileSync(file, 'utf8'));
+  const text = readRecoveryFile(dataDir).plan;
+  if (text === null) return null;
+  const plan = decodePlan(text);
   if (plan !== null) return plan;
   const remedy = `See ${helpCommand('operate/recovery#undoing-a-recovery')}`;
   throw new StorageError('RecoveryPlanError', `${file} is not a valid recovery plan`, remedy);
@@ -68,12 +70,11 @@ export function readPlan(dataDir: string): RecoveryPlan | null {
 
 export function storePlan(dataDir: string, plan: RecoveryPlan): void {
   const text = JSON.stringify({ format: PLAN_FORMAT, ...plan }, null, 2);
-  writeStateFileSync(disk, dataDir, RECOVERY_PLAN_NAME, `${text}\n`);
+  updateRecoveryFile(dataDir, { plan: `${text}\n` });
 }
 
 export function removePlan(dataDir: string): void {
-  fs.rmSync(path.join(dataDir, RECOVERY_PLAN_NAME));
-  disk.syncDirectorySync(dataDir);
+  updateRecoveryFile(dataDir, { plan: null });
 }
 
 /** Backs up this server's data to a new `set-aside.N` directory, which is created atomically. */

@@ -19,7 +19,11 @@ import { queryEndpoint } from '../../../server/ensemble/member-queries.ts';
 import { reportedDomains } from '../../../server/ensemble/reported-members.ts';
 import { explainOwnRename, findOwnRename } from '../../../server/main/renamed-boards.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
-import { LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME } from '../../../storage/log/layout.ts';
+import {
+  LAST_BACKUP_FILE_NAME,
+  MY_ID_FILE_NAME,
+  RECOVERY_PLAN_NAME,
+} from '../../../storage/log/layout.ts';
 import { tryReadStoredMembership } from '../../../storage/offline/picket-data.ts';
 import { lockAndSetAside } from '../../../storage/offline/set-aside.ts';
 import { findForeignAddress, isSameAddress } from '../../management/board/addresses.ts';
@@ -265,7 +269,7 @@ async function reset(board: LocalBoard): Promise<void> {
   const { files, values } = planFileRemoval(board);
   for (const file of files) board.remove(file);
   removeDefaultBackupSettings(board);
-  for (const name of [LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME])
+  for (const name of [LAST_BACKUP_FILE_NAME, RECOVERY_PLAN_NAME, MY_ID_FILE_NAME])
     board.remove(path.join(config.dataDir, name));
   board.update([], {
     ...values,
