@@ -1,6 +1,7 @@
 /** Prepares the four kinds of create: validates the mode and parent, and adds sequence numbers. */
 import { NO_SESSION, type SessionId } from '../session-id.ts';
 import { type AclList, Perms } from '../tree/acl/acl.ts';
+import { isInherited } from '../tree/acl/inheritance.ts';
 import { CONTAINER_OWNER, isTtl, ownerKind, ttlOwner } from '../tree/owner.ts';
 import { PATH_LENGTH_MAX, parentOf, validatePath } from '../tree/path.ts';
 import { sequenceNumbersLeft } from '../tree/sequence-counter.ts';
@@ -26,12 +27,14 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   if (!request.path.includes('/') || request.path.includes('\0')) {
     return errorTxn(ErrorCode.badArguments);
   }
-  const acl = scope.fixAcl(request.acl);
-  if (typeof acl === 'number') return errorTxn(acl);
+  const requested =
+    request.acl && isInherited(request.acl) ? request.acl : scope.fixAcl(request.acl);
+  if (typeof requested === 'number') return errorTxn(requested);
   const parentPath = parentOf(request.path);
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
-  if (!scope.isAllowed(parent.acl, Perms.create)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.mayChange(parentPath, parent.acl, Perms.create, request.path))
+    return errorTxn(ErrorCode.noAuth);
   const isSequential = isSequentialMode(request.flags);
   if (isSequential && sequenceNumbersLeft(parent.cversion) === 0) {
     return errorTxn(ErrorCode.badArguments);
@@ -44,8 +47,11 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   if (ownerKind(parent.ephemeralOwner) === 'session') {
     return errorTxn(ErrorCode.noChildrenForEphemerals);
   }
+  const acl = scope.childAcl(requested, parent.acl);
+  if (typeof acl === 'number') return errorTxn(acl);
   const growthError = scope.growthError(path, request.data?.length ?? 0, 1);
   if (growthError !== ErrorCode.ok) return errorTxn(growthError);
+  scope.recordGrowth(path, request.data?.length ?? 0, 1);
   const parentCversion = (parent.cversion + 1) | 0;
   overlay.set(context.zxid, parentPath, {
     ...viewOf(parent),

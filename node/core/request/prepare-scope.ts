@@ -4,10 +4,21 @@ import { invariant } from '../invariant.ts';
 import { LIMITS, type Limits } from '../limits.ts';
 import type { SessionId } from '../session-id.ts';
 import { isAccessPath } from '../tree/access-znodes.ts';
-import { aclBytes, checkAcl, fixupAcl } from '../tree/acl/access.ts';
-import type { AclList } from '../tree/acl/acl.ts';
+import { aclBytes, checkAcl, fixupAcl, isSuperUser } from '../tree/acl/access.ts';
+import { type AclList, isOpen, OPEN_ACL_UNSAFE, Perms } from '../tree/acl/acl.ts';
+import { grantedPermissions } from '../tree/acl/acl-grants.ts';
+import {
+  grantsDelete,
+  isContenderAcl,
+  isInherited,
+  isPrivate,
+  withCreator,
+} from '../tree/acl/inheritance.ts';
 import type { DataTree } from '../tree/data-tree.ts';
+import { RECEIPTS_PATH, SENDER_ADDRESS } from '../tree/mqtt-znodes.ts';
+import { isInSubtree } from '../tree/path.ts';
 import type { QuotaExcess } from '../tree/quota.ts';
+import { SYSTEM_PATH } from '../tree/special-znodes.ts';
 import type { ErrorTxn } from '../tree/txn.ts';
 import type { MembershipRules } from '../zab/membership/change-membership.ts';
 import type { Configurations } from '../zab/membership/configurations.ts';
@@ -16,6 +27,7 @@ import type { Zxid } from '../zxid.ts';
 import { ErrorCode } from './error-code.ts';
 import { OpCode } from './op-code.ts';
 import type { Overlay } from './overlay.ts';
+import { PendingUsage } from './pending-usage.ts';
 import type { Ids } from './requests.ts';
 
 export interface PrepareContext {
@@ -81,6 +93,7 @@ export interface PrepareOptions {
 export class PrepareScope {
   readonly overlay: Overlay;
   readonly options: PrepareOptions;
+  readonly pendingUsage = new PendingUsage();
   /** The zxid of the last reconfiguration prepared. Zab may not list it as `pending` yet. */
   reconfigZxid: Zxid = 0;
   private readonly tree: DataTree;
@@ -116,6 +129,43 @@ export class PrepareScope {
     return skipAcl || checkAcl(acl, perm, this.context.ids, anySaslUser);
   }
 
+  /**
+   * Whether the caller may change the znode at `path`, or its children, given its `acl`. For a
+   * create or a delete, `target` is the child.
+   */
+  mayChange(path: string, acl: AclList, perm: number, target = path): boolean {
+    if (!isInSubtree(path, SYSTEM_PATH)) return this.isAllowed(acl, perm);
+    const { ids } = this.context;
+    if (isSuperUser(ids)) return true;
+    if (isAccessPath(path) || isAccessPath(target)) return false;
+    const isReceipt =
+      isInSubtree(target, RECEIPTS_PATH) &&
+      ids.some(({ scheme, id }) => scheme === 'ip' && id === SENDER_ADDRESS);
+    return (isReceipt || !this.isClosed) && this.isAllowed(acl, perm);
+  }
+
+  /** The ACL of a new znode, given the placeholder or the fixed ACL of its request. */
+  childAcl(requested: AclList, parentAcl: AclList): AclList | ErrorCode {
+    const isAsked = isInherited(requested);
+    if (parentAcl === OPEN_ACL_UNSAFE || parentAcl.length === 0)
+      return isAsked ? OPEN_ACL_UNSAFE : requested;
+    if (!isAsked && !(isOpen(requested) && this.isClosed && isPrivate(parentAcl))) return requested;
+    const { ids } = this.context;
+    const granted =
+      this.options.skipAcl || isSuperUser(ids)
+        ? Perms.all
+        : grantedPermissions(ids, parentAcl, this.options.anySaslUser);
+    const mayRead = (granted & Perms.read) !== 0;
+    if (isContenderAcl(requested) && granted !== Perms.all && !(mayRead && grantsDelete(parentAcl)))
+      return ErrorCode.noAuth;
+    // The open ACL promised its creator everything. The placeholder promises the parent's ACL, which
+    // is all that a client could copy from another server, unless that hides the creator's own znode.
+    const isEnough = isAsked ? mayRead : granted === Perms.all;
+    const acl = isEnough ? parentAcl : withCreator(parentAcl, ids, granted);
+    this.aclBytesLeft -= aclBytes(acl);
+    return this.aclBytesLeft < 0 ? ErrorCode.marshallingError : acl;
+  }
+
   /** Returns the ACL to store for the one that the client sent, or an error code. */
   fixAcl(acl: AclList | null): AclList | ErrorCode {
     const fixed = fixupAcl(acl, this.context.ids, this.aclBytesLeft, this.options.aclSchemes);
@@ -134,10 +184,22 @@ export class PrepareScope {
     const isGrowing = bytesDiff > 0 || countDiff > 0;
     if (isGrowing && this.options.isTreeFull?.(this.tree) === true) return ErrorCode.systemError;
     const { enforcesQuota = true, onQuotaExcess } = this.options;
-    const verdict = this.tree.quotas.check(path, bytesDiff, countDiff, onQuotaExcess);
+    const { quotas } = this.tree;
+    const verdict = quotas.check(path, bytesDiff, countDiff, onQuotaExcess, this.pendingUsage);
     if (!enforcesQuota || verdict !== 'hardExceeded') return ErrorCode.ok;
     this.options.onQuotaError?.(path);
     return ErrorCode.quotaExceeded;
+  }
+
+  /** Call for each accepted change. As in ZooKeeper, an open ensemble counts it only once applied. */
+  recordGrowth(path: string, bytes: number, count: number): void {
+    const root = this.tree.quotas.rootOf(path);
+    if (root === null || !this.isClosed) return;
+    this.pendingUsage.add({ zxid: this.context.zxid, root, count, bytes });
+  }
+
+  private get isClosed(): boolean {
+    return this.options.isClosed?.() === true;
   }
 
   private get sizes(): TxnSizes {

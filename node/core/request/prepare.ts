@@ -6,6 +6,8 @@
  * see which one failed. Only the pending state (overlay.ts) changes, never the tree.
  */
 import { assertNever, invariant } from '../invariant.ts';
+import { isAccessPath } from '../tree/access-znodes.ts';
+import { isSuperUser } from '../tree/acl/access.ts';
 import { Perms } from '../tree/acl/acl.ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import { ownerKind } from '../tree/owner.ts';
@@ -55,7 +57,10 @@ export class Preparer {
     }
     scope.begin(context);
     if (request.type !== OpCode.multi) return prepareOne(scope, request);
-    return prepareMulti(request, this.overlay, (op) => prepareOne(scope, op));
+    const txn = prepareMulti(request, this.overlay, (op) => prepareOne(scope, op));
+    if (txn.type === OpCode.error || txn.txns[0]?.type === OpCode.error)
+      scope.pendingUsage.withdraw(context.zxid);
+    return txn;
   }
 
   /** Returns a savepoint for `rollback`; valid until the next `applied`. */
@@ -67,6 +72,7 @@ export class Preparer {
   rollback(mark: number): void {
     const { scope } = this;
     this.overlay.rollback(mark);
+    scope.pendingUsage.withdraw(scope.context.zxid);
     if (scope.reconfigZxid !== 0 && scope.reconfigZxid === scope.context.zxid)
       scope.reconfigZxid = 0;
   }
@@ -74,11 +80,13 @@ export class Preparer {
   /** Call after applying the transactions up to `zxid`, before preparing anything else. */
   applied(zxid: Zxid): void {
     this.overlay.applied(zxid);
+    this.scope.pendingUsage.applied(zxid);
   }
 
   /** Discards all pending changes when leadership ends. */
   reset(): void {
     this.overlay.clear();
+    this.scope.pendingUsage.applied(Number.POSITIVE_INFINITY);
   }
 }
 
@@ -124,13 +132,15 @@ function prepareDelete(scope: PrepareScope, request: DeleteRequest): SingleTxn {
   const parentPath = parentOf(path);
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
-  if (!scope.isAllowed(parent.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.mayChange(parentPath, parent.acl, Perms.delete, path))
+    return errorTxn(ErrorCode.noAuth);
   const node = overlay.get(path);
   if (node === null) return errorTxn(ErrorCode.noNode);
   if (!matchesVersion(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
   if (node.numChildren > 0) return errorTxn(ErrorCode.notEmpty);
   overlay.set(context.zxid, parentPath, { ...viewOf(parent), numChildren: parent.numChildren - 1 });
   overlay.set(context.zxid, path, null);
+  scope.recordGrowth(path, -node.dataLength, -1);
   return { type: OpCode.delete, path };
 }
 
@@ -160,10 +170,12 @@ function prepareSetData(scope: PrepareScope, request: SetDataRequest): SingleTxn
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
   const node = overlay.get(path);
   if (node === null) return missingNodeError(path);
-  if (!scope.isAllowed(node.acl, Perms.write)) return errorTxn(ErrorCode.noAuth);
-  const growthError = scope.growthError(path, (data?.length ?? 0) - node.dataLength, 0);
+  if (!scope.mayChange(path, node.acl, Perms.write)) return errorTxn(ErrorCode.noAuth);
+  const bytesDiff = (data?.length ?? 0) - node.dataLength;
+  const growthError = scope.growthError(path, bytesDiff, 0);
   if (growthError !== ErrorCode.ok) return errorTxn(growthError);
   if (!matchesVersion(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
+  scope.recordGrowth(path, bytesDiff, 0);
   const version = nextVersion(node.version);
   overlay.set(context.zxid, path, viewOf(node, version, data?.length ?? 0));
   return { type: OpCode.setData, path, data, version };
@@ -178,7 +190,7 @@ function prepareSetAcl(scope: PrepareScope, request: SetAclRequest): SingleTxn {
   if (typeof acl === 'number') return errorTxn(acl);
   const node = overlay.get(path);
   if (node === null) return errorTxn(ErrorCode.noNode);
-  if (!scope.isAllowed(node.acl, Perms.admin)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.mayChange(path, node.acl, Perms.admin)) return errorTxn(ErrorCode.noAuth);
   if (!matchesVersion(node.aversion, request.version)) return errorTxn(ErrorCode.badVersion);
   const aversion = nextVersion(node.aversion);
   // The new ACL applies to requests prepared from now on, even before the commit.
@@ -192,7 +204,8 @@ function prepareCheck(scope: PrepareScope, request: CheckRequest): SingleTxn {
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
   const node = overlay.get(path);
   if (node === null) return missingNodeError(path);
-  if (!scope.isAllowed(node.acl, Perms.read)) return errorTxn(ErrorCode.noAuth);
+  const isHidden = isAccessPath(path) && !isSuperUser(context.ids);
+  if (isHidden || !scope.isAllowed(node.acl, Perms.read)) return errorTxn(ErrorCode.noAuth);
   if (!matchesVersion(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
   return { type: OpCode.check, path, version: nextVersion(node.version) };
 }

@@ -24,6 +24,8 @@ export interface QuotaNumbers {
   readonly byteHardLimit: number;
 }
 
+export type Usage = Pick<QuotaNumbers, 'count' | 'bytes'>;
+
 export interface QuotaTree {
   get(path: string): Znode | undefined;
   /** Replaces the data of a stats znode without changing its stat. */
@@ -98,14 +100,20 @@ export class Quotas {
     }
   }
 
-  /** Checks this growth against the nearest quota at or above `path`. */
+  /** The path of the nearest quota at or above `path`. */
+  rootOf(path: string): string | null {
+    return this.quotaPaths.size === 0 ? null : this.quotaPaths.longestAncestor(path);
+  }
+
+  /** Checks this growth against the nearest quota, on top of what `pending` has for its path. */
   check(
     path: string,
     bytesDiff: number,
     countDiff: number,
     onExcess?: (excess: QuotaExcess) => void,
+    pending?: { get(root: string): Usage | undefined },
   ): QuotaVerdict {
-    const prefix = this.quotaPaths.size === 0 ? null : this.quotaPaths.longestAncestor(path);
+    const prefix = this.rootOf(path);
     if (prefix === null) return 'within';
     const limits = parseQuota(this.tree.get(QUOTA_ROOT + prefix + LIMITS)?.data ?? null);
     const statsNode = this.tree.get(QUOTA_ROOT + prefix + STATS);
@@ -116,7 +124,7 @@ export class Quotas {
       // The hard limit takes precedence if both are set.
       const isHard = hard > -1;
       const limit = isHard ? hard : limits[unit];
-      const value = stats[unit] + diff;
+      const value = stats[unit] + (pending?.get(prefix)?.[unit] ?? 0) + diff;
       if (diff === 0 || limit === -1 || value <= limit) return 'within';
       onExcess?.({ path: prefix, unit, value, limit, isHard });
       return isHard ? 'hardExceeded' : 'softExceeded';

@@ -3,15 +3,11 @@ import { NO_SESSION } from '../session-id.ts';
 import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from './acl/acl.ts';
 import type { ZnodeRecord } from './table/znode.ts';
 
+export const SYSTEM_PATH = '/zookeeper';
 export const CONFIG_PATH = '/zookeeper/config';
 
 /** The znodes that cannot be deleted, parents first. */
-export const SPECIAL_PATHS: readonly string[] = [
-  '/',
-  '/zookeeper',
-  '/zookeeper/quota',
-  CONFIG_PATH,
-];
+export const SPECIAL_PATHS: readonly string[] = ['/', SYSTEM_PATH, '/zookeeper/quota', CONFIG_PATH];
 
 /** The initial state of a special znode: all zxids and times are 0. */
 export function initialRecord(path: string): ZnodeRecord {

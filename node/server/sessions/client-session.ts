@@ -32,7 +32,8 @@ import type {
 } from '../../core/request/requests.ts';
 import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../../core/request/sync-probe.ts';
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
-import { checkAcl } from '../../core/tree/acl/access.ts';
+import { isAccessPath } from '../../core/tree/access-znodes.ts';
+import { checkAcl, isSuperUser } from '../../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../../core/tree/acl/acl.ts';
 import { isSessionMoved, type TxnResult } from '../../core/tree/txn-result.ts';
 import type { WatchEventType } from '../../core/tree/watches/watches.ts';
@@ -364,8 +365,9 @@ export class ClientSession implements HostedSession {
 
   deliver(type: WatchEventType, path: string, zxid: Zxid, acl: AclList | null): void {
     const { skipAcl, logins } = this.host;
-    const isHidden =
-      acl !== null && !skipAcl && !checkAcl(acl, Perms.read, this.ids, logins.anySaslUser);
+    const isHidden = isAccessPath(path)
+      ? !isSuperUser(this.ids)
+      : acl !== null && !skipAcl && !checkAcl(acl, Perms.read, this.ids, logins.anySaslUser);
     if (isHidden) return;
     if (!this.reads.mustDeferEvent(zxid)) return this.sendEvent(type, path, zxid);
     this.reads.afterReply(() => this.sendEvent(type, path, zxid));

@@ -71,13 +71,14 @@ interface Caller {
 export class TreeDriver {
   readonly tree: DataTree;
   readonly preparer: Preparer;
+  isClosed = false;
   private zxid: Zxid;
   private readonly pending: { readonly header: TxnHeader; readonly txn: Txn }[] = [];
 
   constructor(tree = new DataTree(), skipAcl = false) {
     this.tree = tree;
     this.zxid = tree.lastZxid;
-    this.preparer = new Preparer(tree, { skipAcl });
+    this.preparer = new Preparer(tree, { skipAcl, isClosed: () => this.isClosed });
   }
 
   /** Prepares a request and leaves it pending. */

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach } from 'node:test';
-import { RECEIPTS_PATH } from '../../../node/server/mqtt/requests/receipts.ts';
+import { RECEIPTS_PATH } from '../../../node/core/tree/mqtt-znodes.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';

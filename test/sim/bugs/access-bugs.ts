@@ -16,7 +16,8 @@ export const ACCESS_BUGS: readonly Bug[] = [
     name: 'delete-asks-the-wrong-znode',
     description: 'delete checks the ACL of the znode instead of its parent',
     file: 'core/request/prepare',
-    from: `if (!scope.isAllowed(parent.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);
+    from: `if (!scope.mayChange(parentPath, parent.acl, Perms.delete, path))
+    return errorTxn(ErrorCode.noAuth);
   const node = overlay.get(path);`,
     to: `const node = overlay.get(path);
   if (node !== null && !scope.isAllowed(node.acl, Perms.delete))

@@ -16,8 +16,12 @@ export const OPTIONAL_SCHEMES: readonly string[] = ['sasl', 'x509'];
  */
 export function checkAcl(acl: AclList, perm: number, ids: Ids, anySaslUser?: string): boolean {
   if (acl === OPEN_ACL_UNSAFE) return true;
-  if (acl.length === 0 || ids.some((id) => id.scheme === 'super')) return true;
+  if (acl.length === 0 || isSuperUser(ids)) return true;
   return (grantedPermissions(ids, acl, anySaslUser) & perm) !== 0;
+}
+
+export function isSuperUser(ids: Ids): boolean {
+  return ids.some((id) => id.scheme === 'super');
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 import { invariant } from '../../invariant.ts';
 import { TextMap } from '../../text-map.ts';
-import { type AclList, OPEN_ACL_UNSAFE, Perms } from './acl.ts';
+import { type AclList, isOpen, OPEN_ACL_UNSAFE } from './acl.ts';
 
 interface Entry {
   readonly key: string;
@@ -116,13 +116,6 @@ function addCount(counts: TextMap<number>, key: string, delta: number): void {
   const count = (counts.get(key) ?? 0) + delta;
   if (count > 0) counts.set(key, count);
   else counts.delete(key);
-}
-
-function isOpen(acl: AclList): boolean {
-  if (acl === OPEN_ACL_UNSAFE) return true;
-  const onlyEntry = acl.length === 1 ? acl[0] : undefined;
-  if (onlyEntry === undefined || onlyEntry.perms !== Perms.all) return false;
-  return onlyEntry.id.scheme === 'world' && onlyEntry.id.id === 'anyone';
 }
 
 /** A unique key for each distinct ACL: the strings are length-prefixed. */

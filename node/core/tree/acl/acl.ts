@@ -18,3 +18,10 @@ export type AclList = readonly Acl[];
 export const ANYONE: Id = { scheme: 'world', id: 'anyone' };
 export const OPEN_ACL_UNSAFE: AclList = [{ perms: Perms.all, id: ANYONE }];
 export const READ_ACL_UNSAFE: AclList = [{ perms: Perms.read, id: ANYONE }];
+
+export function isOpen(acl: AclList): boolean {
+  if (acl === OPEN_ACL_UNSAFE) return true;
+  const onlyEntry = acl.length === 1 ? acl[0] : undefined;
+  if (onlyEntry === undefined || onlyEntry.perms !== Perms.all) return false;
+  return onlyEntry.id.scheme === 'world' && onlyEntry.id.id === 'anyone';
+}

@@ -6,6 +6,7 @@
 import { LIMITS } from '../../limits.ts';
 import { type SetWatchesRequest, WatcherType } from '../../request/requests.ts';
 import type { Zxid } from '../../zxid.ts';
+import { isAccessPath } from '../access-znodes.ts';
 import type { AclList } from '../acl/acl.ts';
 import type { DataTree, TreeListener } from '../data-tree.ts';
 import { normalizeReadPath } from '../path.ts';
@@ -194,13 +195,13 @@ export class WatchTable implements TreeListener {
 
   created(path: string, node: Znode, { zxid }: TxnHeader, parent: Znode): void {
     this.fire(this.data, WatchEventType.created, path, node.acl, zxid);
-    this.fire(this.child, WatchEventType.childrenChanged, parent.path, parent.acl, zxid);
+    this.fireChildren(path, parent, zxid);
   }
 
   deleted(path: string, node: Znode, { zxid }: TxnHeader, parent: Znode): void {
     const notified = this.fire(this.data, WatchEventType.deleted, path, node.acl, zxid);
     this.fire(this.child, WatchEventType.deleted, path, node.acl, zxid, notified);
-    this.fire(this.child, WatchEventType.childrenChanged, parent.path, parent.acl, zxid);
+    this.fireChildren(path, parent, zxid);
   }
 
   dataChanged(path: string, node: Znode, { zxid }: TxnHeader): void {
@@ -209,6 +210,12 @@ export class WatchTable implements TreeListener {
 
   /** ACL changes do not fire watches. */
   aclChanged(): void {}
+
+  private fireChildren(child: string, parent: Znode, zxid: Zxid): void {
+    // No listing shows these.
+    if (isAccessPath(child)) return;
+    this.fire(this.child, WatchEventType.childrenChanged, parent.path, parent.acl, zxid);
+  }
 
   /** If the budget is exhausted, frees the remaining watches of closed connections and retries. */
   private add(

@@ -5,12 +5,12 @@ import { ErrorCode } from '../../../core/request/error-code.ts';
 import type { Ids } from '../../../core/request/requests.ts';
 import { checkAcl } from '../../../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
+import { SENDER_ADDRESS } from '../../../core/tree/mqtt-znodes.ts';
 import { isInSubtree, parentOf } from '../../../core/tree/path.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import { computeAuthDigest } from '../../sessions/authentication.ts';
 import type { Identity } from '../../sessions/in-process-clients.ts';
 import { PathFilter } from '../path-filter.ts';
-import { SENDER_ADDRESS } from './receipts.ts';
 import { type Request, RequestError } from './request.ts';
 
 export class Access {

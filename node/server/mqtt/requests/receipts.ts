@@ -15,18 +15,12 @@ import { OpCode } from '../../../core/request/op-code.ts';
 import { CreateMode, type MultiOp } from '../../../core/request/requests.ts';
 import { type AclList, ANYONE, Perms, READ_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
+import { RECEIPTS_PATH, SENDER_ADDRESS } from '../../../core/tree/mqtt-znodes.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import { REQUEST_LIMITS } from './limits.ts';
 import { badArguments, type Request, RequestError } from './request.ts';
 
-export const RECEIPTS_PATH = '/zookeeper/mqtt-receipts';
-/**
- * The `ip` identity of all MQTT clients, because a message does not name its sender. No other
- * client can have the broadcast address: no TCP connection uses it, and HTTP callers behind a proxy
- * get 0.0.0.0.
- */
-export const SENDER_ADDRESS = '255.255.255.255';
 const SENDER = { scheme: 'ip', id: SENDER_ADDRESS };
 
 export interface WriteResult {

@@ -37,9 +37,12 @@ import {
   type WatchKindRequest,
 } from '../../../core/request/requests.ts';
 import type { SessionId } from '../../../core/session-id.ts';
-import { checkAcl, maskDigest } from '../../../core/tree/acl/access.ts';
-import { type AclList, type Id, Perms } from '../../../core/tree/acl/acl.ts';
-import { normalizeReadPath } from '../../../core/tree/path.ts';
+import { isAccessPath } from '../../../core/tree/access-znodes.ts';
+import { checkAcl, isSuperUser, maskDigest } from '../../../core/tree/acl/access.ts';
+import { type Id, Perms } from '../../../core/tree/acl/acl.ts';
+import type { DataTree } from '../../../core/tree/data-tree.ts';
+import { isInSubtree, normalizeReadPath } from '../../../core/tree/path.ts';
+import { CONFIG_PATH } from '../../../core/tree/special-znodes.ts';
 import { type ChildNames, statOf, type Znode } from '../../../core/tree/table/znode.ts';
 import type { Watcher } from '../../../core/tree/watches/watches.ts';
 import type { Replica } from '../../../storage/replica/replica.ts';
@@ -94,7 +97,8 @@ export function serveRead(
       }
       // As in ZooKeeper, the count includes the root itself when it is addressed as ''.
       const rootCount = request.path === '' ? 1 : 0;
-      return writeIntReply(writer, xid, tree.lastZxid, rootCount + node.descendants);
+      const count = rootCount + countListedDescendants(tree, node);
+      return writeIntReply(writer, xid, tree.lastZxid, count);
     }
     case OpCode.whoAmI:
       return writeWhoAmIReply(writer, xid, tree.lastZxid, reader.ids.map(stripSecret));
@@ -124,7 +128,7 @@ function serveExists(
     return writeHeaderReply(writer, xid, zxid, ErrorCode.badArguments);
   }
   const node = replica.tree.get(normalizeReadPath(request.path));
-  if (node !== undefined && !isPermitted(reader, node.acl, Perms.read)) {
+  if (node !== undefined && !isPermitted(reader, node, Perms.read)) {
     return writeHeaderReply(writer, xid, zxid, ErrorCode.noAuth);
   }
   if (request.watch && !replica.watches.addData(request.path, watcher)) {
@@ -159,9 +163,26 @@ function serveNode(
   }
   replica.metrics.recordRead(request.path, node.childNamesLength);
   if (request.type === OpCode.getChildren) {
-    return writeGetChildrenReply(writer, xid, zxid, node);
+    return writeGetChildrenReply(writer, xid, zxid, listedChildren(node));
   }
-  writeGetChildren2Reply(writer, xid, zxid, node, statOf(node));
+  writeGetChildren2Reply(writer, xid, zxid, listedChildren(node), statOf(node));
+}
+
+/** Omits the access znodes, which would stop everyone but the super user from walking the tree. */
+function listedChildren(node: Znode): ChildNames {
+  if (node.path !== CONFIG_PATH) return node;
+  const listed = [...node.children()].filter(({ path }) => !isAccessPath(path));
+  return {
+    numChildren: listed.length,
+    writeChildNames(sink) {
+      for (const child of listed) child.writeName(sink);
+    },
+  };
+}
+
+function countListedDescendants(tree: DataTree, node: Znode): number {
+  const config = isInSubtree(CONFIG_PATH, node.path) ? tree.get(CONFIG_PATH) : undefined;
+  return node.descendants - (config ? config.numChildren - listedChildren(config).numChildren : 0);
 }
 
 /** Replies with SystemError, which every client library handles by not registering the watch. */
@@ -192,13 +213,13 @@ export function readOne(reader: Reader, op: MultiReadOp): ReadResult<ChildNames>
     return { type: op.type, data: node.data, stat: statOf(node) };
   }
   metrics.recordRead(op.path, node.childNamesLength);
-  return { type: op.type, children: node };
+  return { type: op.type, children: listedChildren(node) };
 }
 
 /** `ok` if the znode exists and is readable. */
 export function checkReadable(reader: Reader, node: Znode | undefined): ErrorCode {
   if (node === undefined) return ErrorCode.noNode;
-  return isPermitted(reader, node.acl, Perms.read) ? ErrorCode.ok : ErrorCode.noAuth;
+  return isPermitted(reader, node, Perms.read) ? ErrorCode.ok : ErrorCode.noAuth;
 }
 
 function serveWatch(
@@ -264,14 +285,15 @@ function serveAcl(reader: Reader, xid: number, request: GetAclRequest, writer: J
   const { tree } = reader.replica;
   const node = tree.get(normalizeReadPath(request.path));
   if (node === undefined) return writeHeaderReply(writer, xid, tree.lastZxid, ErrorCode.noNode);
-  const isAdmin = isPermitted(reader, node.acl, Perms.admin);
-  if (!isAdmin && !isPermitted(reader, node.acl, Perms.read)) {
+  const isAdmin = isPermitted(reader, node, Perms.admin);
+  if (!isAdmin && !isPermitted(reader, node, Perms.read)) {
     return writeHeaderReply(writer, xid, tree.lastZxid, ErrorCode.noAuth);
   }
   const acl = isAdmin ? node.acl : maskDigest(node.acl);
   writeGetAclReply(writer, xid, tree.lastZxid, acl, statOf(node));
 }
 
-function isPermitted(reader: Reader, acl: AclList, perm: number): boolean {
+function isPermitted(reader: Reader, { path, acl }: Znode, perm: number): boolean {
+  if (isAccessPath(path)) return isSuperUser(reader.ids);
   return reader.skipAcl || checkAcl(acl, perm, reader.ids, reader.anySaslUser);
 }

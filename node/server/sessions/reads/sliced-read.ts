@@ -25,6 +25,7 @@ import type { SessionId } from '../../../core/session-id.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { NameWalk } from '../../../core/tree/name-walk.ts';
 import { normalizeReadPath } from '../../../core/tree/path.ts';
+import { CONFIG_PATH } from '../../../core/tree/special-znodes.ts';
 import type { Stat } from '../../../core/tree/stat.ts';
 import { statOf, type Znode } from '../../../core/tree/table/znode.ts';
 import type { NameSink } from '../../../core/tree/table/znode-table.ts';
@@ -87,7 +88,7 @@ export function estimateReadCost(
   }
 }
 
-/** Null if the read would fail. The caller then answers it at once, without slicing. */
+/** Null if the read would fail, or is not sliced. The caller then answers it at once, without slicing. */
 export function beginSlicedRead(
   reader: Reader,
   request: ReadRequest,
@@ -100,6 +101,8 @@ export function beginSlicedRead(
       const { tree, watches } = reader.replica;
       const node = tree.get(normalizeReadPath(request.path));
       if (node === undefined || checkReadable(reader, node) !== ErrorCode.ok) return null;
+      // Only the direct reply omits the access znodes.
+      if (node.path === CONFIG_PATH) return null;
       if (request.watch && !watches.addChild(request.path, reader.watcher)) return null;
       return new ListRead(reader, request, node, names);
     }
