@@ -220,8 +220,8 @@ export class DataTree {
     return new BulkLoader({ table, digest, quotas, added, counted, onDuplicate });
   }
 
-  aclLists(): Iterable<AclList> {
-    return this.table.acls.lists();
+  aclLists(ignoredPaths: readonly string[] = []): Iterable<AclList> {
+    return this.table.acls.lists(ignoredPaths.flatMap((path) => [this.get(path)?.acl ?? []]));
   }
 
   /** Whether any znode's ACL contains this `user:hash`. */

@@ -20,13 +20,24 @@ import { errorMessage } from '../../core/system-error.ts';
 import { HttpPort, httpConnectionsMax } from '../http/http-port.ts';
 import type { Https } from '../http/https.ts';
 import { HTTP_LIMITS } from '../http/limits.ts';
+import {
+  callerAddress,
+  certificateIds,
+  identifySource,
+  type Source,
+  type TlsPeer,
+} from '../http/source.ts';
 import type { Listener, ListenPolicy } from '../net/listener.ts';
+import type { AccessControl } from '../sessions/access/access-control.ts';
 import { collectGauges } from './view/gauges.ts';
 import { addHeapMetrics } from './view/heap-metrics.ts';
+import { viewForStranger } from './view/strangers.ts';
 import type { ServerView, SummaryView } from './view/view-types.ts';
 
 export interface PrometheusOptions extends MetricsConfig, ListenPolicy {
   readonly view: () => ServerView;
+  /** Without it, every caller gets all metrics. */
+  readonly access?: Pick<AccessControl, 'admitsMonitor'>;
   readonly log: Log;
 }
 
@@ -45,6 +56,7 @@ export class PrometheusPort {
   private readonly options: PrometheusOptions;
   private readonly processRegistry = new Registry();
   private readonly ports: HttpPort[] = [];
+  private readonly tlsPeers = new WeakMap<Socket, TlsPeer>();
   private listener: Listener | null = null;
   private isClosed = false;
 
@@ -102,7 +114,8 @@ export class PrometheusPort {
     // `server` never listens itself, but Node starts its timeout checks only on this event.
     server.emit('listening');
     const service = {
-      accept: (socket: Socket) => {
+      accept: (socket: Socket, _keepAlive: boolean, tls: TlsPeer | null) => {
+        if (tls !== null) this.tlsPeers.set(socket, tls);
         server.emit('connection', socket);
         socket.resume();
       },
@@ -122,7 +135,7 @@ export class PrometheusPort {
       response.setHeader('Allow', 'GET, HEAD');
       return respond(response, 405, 'GET /metrics\n');
     }
-    this.collect().then(
+    this.collect(identifySource(request, this.tlsPeers.get(request.socket) ?? null)).then(
       (text) => {
         response.setHeader('Content-Type', this.processRegistry.contentType);
         respond(response, 200, text);
@@ -136,8 +149,10 @@ export class PrometheusPort {
   }
 
   /** Async, so that an error while reading the view also becomes a rejection. */
-  private async collect(): Promise<string> {
-    const registry = buildRegistry(this.options.view());
+  private async collect(source: Source): Promise<string> {
+    const { access, view } = this.options;
+    const isAdmitted = access?.admitsMonitor(callerAddress(source), certificateIds(source)) ?? true;
+    const registry = buildRegistry(isAdmitted ? view() : viewForStranger(view()));
     return await Registry.merge([registry, this.processRegistry]).metrics();
   }
 }

@@ -6,7 +6,7 @@ import { EventStream } from './event-stream.ts';
 import { HttpError } from './http-error.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Caller, Logins } from './logins.ts';
-import { identifySource, type Source, type TlsPeer } from './source.ts';
+import { certificateIds, identifySource, type Source, type TlsPeer } from './source.ts';
 
 /** Shared by the exchanges of one port. */
 export interface PortState {
@@ -65,15 +65,26 @@ export class Exchange {
     return new URLSearchParams(this.request.url?.slice(this.path.length));
   }
 
-  /** Authenticates the caller. Throws 401 for bad credentials, and 429 after too many failures. */
+  /** Throws 401 for bad credentials or a stranger, and 429 after too many failures. */
   caller(): Caller {
     if (this.cachedCaller !== null) return this.cachedCaller;
     const { logins } = this.port;
     this.cachedCaller = logins.authenticate(this.source, this.request.headers.authorization);
-    // A live stream must not outlast its login.
-    const cancel = logins.onRevoked(this.cachedCaller, () => this.response.destroy());
-    if (cancel !== undefined) this.onClose(cancel);
+    this.closeWhen(() => this.cachedCaller?.isRevoked?.() === true);
     return this.cachedCaller;
+  }
+
+  /**
+   * For ZooKeeper's commands, which have no login of their own: credentials are checked only if the
+   * address does not admit the caller. Throws like `caller`.
+   */
+  admitMonitor(): void {
+    if (this.isMonitorAdmitted) this.closeWhen(() => !this.isMonitorAdmitted);
+    else this.caller();
+  }
+
+  get isMonitorAdmitted(): boolean {
+    return this.port.logins.admits(this.source, certificateIds(this.source));
   }
 
   /** Throws 405 for any other method. */
@@ -214,6 +225,12 @@ export class Exchange {
     this.isClosed = true;
     for (const action of this.closeListeners) action();
     this.closeListeners.clear();
+  }
+
+  /** A stream or a long response must not outlast what admitted its caller. */
+  private closeWhen(isRevoked: () => boolean): void {
+    const cancel = this.port.logins.onChange(() => isRevoked() && this.response.destroy());
+    if (cancel !== undefined) this.onClose(cancel);
   }
 
   /** Each piece restarts the idle timeout, which may miss progress within one large write. */

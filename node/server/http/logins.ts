@@ -2,19 +2,20 @@
  * Maps HTTP credentials to client port identities. The client port accepts any `user:password` as a
  * new identity. Here a login is valid only for the super user, a user named in an ACL or a SASL
  * user, so a mistyped password is rejected. All ports of a server share one rate limit for failed
- * logins. `enforce.auth.*` is applied here, because HTTP services also read the tree directly,
- * bypassing the checks of the client port.
+ * logins. Admission and `enforce.auth.*` are applied here, because HTTP services also read the tree
+ * directly, bypassing the checks of the client port.
  */
 import { createHash } from 'node:crypto';
-import type { LoginConfig } from '../../common/config/keys/login-keys.ts';
+import type { PeerConfig } from '../../common/config/peer-config.ts';
+import { settingRemedy } from '../../common/config/remedies.ts';
 import type { UserLogin } from '../../common/formats/digest-md5.ts';
-import type { Timers } from '../../core/clock.ts';
+import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Ids } from '../../core/request/requests.ts';
+import { addressBits } from '../../core/tree/acl/ip-match.ts';
 import type { AccessControl } from '../sessions/access/access-control.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
 import {
-  type AuthenticationOptions,
   computeAuthDigest,
   idsOfVerified,
   isPrivilegedId,
@@ -24,7 +25,7 @@ import {
 import type { Credentials, Identity } from '../sessions/in-process-clients.ts';
 import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS } from './limits.ts';
-import type { Source } from './source.ts';
+import { callerAddress, type Source } from './source.ts';
 
 /** Can be passed to `InProcessClients.clientFor`. */
 export interface Caller extends Identity {
@@ -33,11 +34,10 @@ export interface Caller extends Identity {
   /** Null if not logged in. */
   readonly user: string | null;
   readonly isSuper: boolean;
-  readonly userLogin?: UserLogin | undefined;
 }
 
 export interface LoginsOptions {
-  readonly config: AuthenticationOptions & { readonly logins: LoginConfig };
+  readonly config: PeerConfig;
   readonly access?: AccessControl;
   /** Whether an ACL in the tree names this `user:hash`. */
   readonly isInAnyAcl: (digest: string) => boolean;
@@ -61,13 +61,11 @@ interface FailedLogins {
   readonly untilMs: number;
 }
 
-/** The address used for a proxied caller. Only an ACL for all addresses matches it. */
-const UNKNOWN_ADDRESS = '0.0.0.0';
 /** One message for all failures, so that a refusal cannot confirm the super user's password. */
 const LOGIN_FAILED =
   'Wrong user or password. The user must appear in an ACL or be a SASL user, and the super user ' +
   'can log in only from localhost or over HTTPS. To get a login, run sudo picket user add NAME ' +
-  'on this board.';
+  'on any board.';
 
 export class Logins {
   private readonly options: LoginsOptions;
@@ -83,11 +81,12 @@ export class Logins {
    * password and attach it to forged requests too.
    */
   authenticate(source: Source, authorization: string | undefined): Caller {
-    const address = source.isProxied ? UNKNOWN_ADDRESS : source.remote;
+    const address = callerAddress(source);
     const { subject } = source;
     const login = parseLogin(authorization, subject);
     const verifiedLogins = login === null ? [] : this.verify(source, login);
-    const { logins } = this.options.config;
+    const { config, access } = this.options;
+    const { logins } = config;
     if (subject !== null) {
       const credentials = { scheme: 'x509', auth: subject };
       verifiedLogins.unshift({ credentials, ids: idsOfVerified('x509', subject, logins) });
@@ -99,21 +98,52 @@ export class Logins {
     const isSuper = ids.some(({ scheme }) => scheme === 'super');
     // As in ZooKeeper, the super user can take a backup whichever schemes are required.
     if (!isSuper && !meetsRequiredSchemes(ids, logins)) {
+      if (access?.isClosed && !source.isProxied) access.refusals.record(source.remote);
       throw new HttpError(
         401,
         `This server requires a ${logins.requiredSchemes.join(' or ')} login.`,
       );
     }
+    const isAdmitted = (): boolean => isSuper || this.admits(source, ids);
+    if (!isAdmitted()) throw this.refuse(source);
     const auth = verifiedLogins.map((verified) => verified.credentials);
     const user = login === null ? subject : userOf(login);
     const userLogin = verifiedLogins.find((verified) => verified.userLogin)?.userLogin;
-    return { address, auth, ids, user, isSuper, ...(userLogin && { userLogin }) };
+    const isRevoked = (): boolean =>
+      !isAdmitted() || (userLogin !== undefined && access?.users.isValid(userLogin) === false);
+    return { address, auth, ids, user, isSuper, isRevoked };
   }
 
-  /** Calls `action` if the caller's SASL login is revoked. Returns a function that cancels it. */
-  onRevoked({ userLogin }: Caller, action: () => void): (() => void) | undefined {
-    const { access } = this.options;
-    return userLogin && access?.onChange(() => access.users.isValid(userLogin) || action());
+  /** Whether a closed ensemble lets this caller in, apart from the required logins. */
+  admits(source: Source, ids: Ids = []): boolean {
+    const { access, config } = this.options;
+    if (access?.admitsMonitor(callerAddress(source), ids) !== false) return true;
+    // A proxy's own address says nothing about its visitors, who may come from anywhere.
+    const isProxy = (it: string): boolean => addressBits(it) === addressBits(source.remote);
+    return source.isProxied && config.http.admittedProxies.some(isProxy);
+  }
+
+  /** Calls `listener` when the users or the allowed addresses change. */
+  onChange(listener: () => void): Cancel | undefined {
+    return this.options.access?.onChange(listener);
+  }
+
+  private refuse({ remote, isProxied }: Source): HttpError {
+    const { access, config, log } = this.options;
+    const [address = ''] = remote.split('%', 1);
+    const reason = isProxied ? 'it is proxied, and has no login' : 'its address is not allowed';
+    log?.countRefusal?.({ cause: 'httpLogin', address, reason });
+    // The list of refusals suggests `picket allow`, which would not admit a proxy's visitors.
+    if (!isProxied) access?.refusals.record(address);
+    const proxies = [...config.http.admittedProxies, address].join(',');
+    const problem = isProxied
+      ? `this request came through a proxy at ${address}, or uses HTTP/1.0`
+      : `your address, ${address}, is not allowed`;
+    const remedy = isProxied
+      ? 'to admit everyone who can use that proxy, ' +
+        settingRemedy(config, `picket.http.admittedProxies=${proxies}`)
+      : `run on any board: sudo picket allow ${address}`;
+    return new HttpError(401, `This ensemble is closed, and ${problem}. Log in, or ${remedy}`);
   }
 
   /** One `user:password` can be both a digest login and a SASL login. Throws if it is neither. */
@@ -132,7 +162,10 @@ export class Logins {
     if (verifiedLogins.length > 0 && (isSecureChannel || !isPrivileged)) return verifiedLogins;
     this.recordFailure(origin, login);
     this.countRefusal(source, login, 'wrong user or password');
-    audit?.onLoginFailed(source.remote, 'digest', userOf(login));
+    const user = userOf(login);
+    audit?.onLoginFailed(source.remote, 'digest', user);
+    if (!source.isProxied && !this.admits(source))
+      access?.refusals.record(source.remote, access.users.hasUser(user) ? user : undefined);
     throw new HttpError(401, LOGIN_FAILED);
   }
 

@@ -3,6 +3,7 @@
  * can forge forwarding headers. Those headers are therefore used only to reduce privileges.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { Ids } from '../../core/request/requests.ts';
 import { unmapIpv4 } from '../net/java-address.ts';
 import { isLoopback } from '../net/names.ts';
 
@@ -30,6 +31,8 @@ export interface Source {
   readonly subject: string | null;
 }
 
+/** The address of a proxied caller. Only an ACL or an entry for all addresses matches it. */
+const UNKNOWN_ADDRESS = '0.0.0.0';
 const PROXY_HEADERS = [
   'forwarded',
   'via',
@@ -59,6 +62,16 @@ export function identifySource(
     // cross-site request, because a browser sends it even when another site caused the request.
     subject: isProxied || isCrossSite(headers) ? null : (tls?.subject ?? null),
   };
+}
+
+export function callerAddress({ remote, isProxied }: Source): string {
+  return isProxied ? UNKNOWN_ADDRESS : remote;
+}
+
+/** For monitoring, a certificate that only the port's own trust store accepts is enough too. */
+export function certificateIds({ subject, tls, isProxied }: Source): Ids {
+  const isTrusted = subject !== null || (tls?.isInPortTrustStore === true && !isProxied);
+  return isTrusted ? [{ scheme: 'x509', id: subject ?? '' }] : [];
 }
 
 export function isCrossSite({ 'sec-fetch-site': site }: IncomingHttpHeaders): boolean {

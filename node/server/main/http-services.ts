@@ -56,6 +56,10 @@ export class HttpServices {
       log: parts.log,
     });
     this.originGuard = new OriginGuard(hostNames, config.http.names);
+    // The promise also defers this until the change has been applied.
+    clients.access.onChange(() => {
+      void parts.runtime.openInProcessClients().then((it) => it.closeRevoked());
+    });
   }
 
   admin(config: AdminConfig, changes: ChangeLog): HttpService {

@@ -7,7 +7,6 @@ import { readClusterKey } from '../../common/config/cluster-key.ts';
 import { JAAS_FILE_KEY } from '../../common/config/keys/sasl-keys.ts';
 import { offersClientTls } from '../../common/config/keys/secure-port-keys.ts';
 import { linePrints } from '../../common/config/line-prints.ts';
-import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { privateSettings } from '../../common/config/private-settings.ts';
 import { BoardSensors } from '../../common/signals/board.ts';
 import { FlashMonitor } from '../../common/signals/flash-monitor.ts';
@@ -188,10 +187,10 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
   const faultHistory = (): string =>
     encodeHistory(config.sid, events.faultHistory(), runtime.peer.elections.records);
   const wordServer = { view, control, whitelist, faultHistory };
-  const words = new FourLetterService(wordServer, runtime.clients.slices, log);
+  const words = new FourLetterService(wordServer, runtime.clients, log);
   const clientTls = await newClientTls(runtime, log);
   const http = new HttpPorts({ runtime, view, control, events, sampler, log });
-  const metrics = await newMetricsPort(config, log, view, (error) => {
+  const metrics = await newMetricsPort(runtime, log, view, (error) => {
     shutdown.request(ExitCode.adminPort, error.message);
   });
   const ports = { agentSocket, clientTls, http, metrics };
@@ -214,7 +213,7 @@ async function newClientTls(
 }
 
 async function newMetricsPort(
-  { metrics }: PeerConfig,
+  { config: { metrics }, clients: { access } }: PeerRuntime,
   log: Log,
   view: () => ServerView,
   onFailed: (error: Error) => void,
@@ -222,5 +221,5 @@ async function newMetricsPort(
   if (metrics === undefined) return null;
   // A server without a metrics port does not load the Prometheus client.
   const { PrometheusPort } = await import('../admin/prometheus.ts');
-  return new PrometheusPort({ ...metrics, view, log, onFailed });
+  return new PrometheusPort({ ...metrics, view, access, log, onFailed });
 }

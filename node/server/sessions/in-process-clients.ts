@@ -39,6 +39,8 @@ export interface Identity {
   readonly address: string;
   /** The request's credentials; empty if it is anonymous. */
   readonly auth: readonly Credentials[];
+  /** Whether the user, password or address that admitted the requester has been removed. */
+  readonly isRevoked?: (() => boolean) | undefined;
 }
 
 /** A client without the methods that change its identity or lifetime. */
@@ -60,6 +62,8 @@ interface Entry {
   readonly client: ZooKeeperClient;
   /** When `clientFor` last returned it. */
   lastUsedAtMs: number;
+  /** That of its last requester. */
+  isRevoked?: Identity['isRevoked'];
 }
 
 /** How long an unused session is kept. */
@@ -87,13 +91,14 @@ export class InProcessClients {
 
   /**
    * The client for this identity. Throws ZooKeeperError: BadArguments for an invalid address,
-   * ThrottledOp if a client limit is reached, ConnectionLoss if the server is stopping.
+   * NoAuth if it is revoked, ThrottledOp at a client limit, ConnectionLoss if the server is stopping.
    *
    * A read waits for its session's earlier writes, and therefore for the leader. Reads that must
    * not wait should set `use` to `reading`, which selects a second session for the same identity.
    */
-  clientFor({ address, auth }: Identity, use: 'any' | 'reading' = 'any'): InProcessClient {
-    const normalized = this.validateAddress(address);
+  clientFor(identity: Identity, use: 'any' | 'reading' = 'any'): InProcessClient {
+    const { auth, isRevoked } = identity;
+    const normalized = this.validate(identity);
     const key = JSON.stringify([normalized, use, ...auth.map((each) => [each.scheme, each.auth])]);
     const existing = this.entries.get(key);
     this.entries.delete(key);
@@ -110,6 +115,7 @@ export class InProcessClients {
         ? this.newEntry(normalized, auth)
         : existing;
     entry.lastUsedAtMs = this.options.timers.nowMs();
+    entry.isRevoked = isRevoked;
     this.entries.set(key, entry);
     if (this.cancelSweep === null) this.scheduleSweep(IDLE_MS);
     return entry.client;
@@ -120,18 +126,24 @@ export class InProcessClients {
    * limit the number of such clients. Throws like `clientFor`.
    */
   dedicatedClient(
-    { address, auth }: Identity,
+    identity: Identity,
     sessionTimeoutMs = SESSION_TIMEOUT_MS_DEFAULT,
   ): ZooKeeperClient {
     const onState = (): void => {
       if (isClosedOrFailed(client)) this.unsharedClients.delete(client);
     };
-    const client = this.newClient(this.validateAddress(address), auth, {
+    const client = this.newClient(this.validate(identity), identity.auth, {
       sessionTimeoutMs,
       onState,
     });
     this.unsharedClients.add(client);
     return client;
+  }
+
+  /** A busy session may be serving its user's new password, so it is left to the idle timeout. */
+  closeRevoked(): void {
+    for (const [key, { client, isRevoked }] of [...this.entries])
+      if (isRevoked?.() && !client.isBusy) this.closeEntry(key);
   }
 
   /**
@@ -155,7 +167,9 @@ export class InProcessClients {
     });
   }
 
-  private validateAddress(address: string): string {
+  /** Returns the normalized address. */
+  private validate({ address, isRevoked }: Identity): string {
+    if (isRevoked?.()) throw createError(ErrorCode.noAuth, 'the requester is no longer admitted');
     if (this.isClosed) throw createError(ErrorCode.connectionLoss, 'this server is stopping');
     if (isIP(address) === 0) {
       const reason = `'${address}' is not an IP address: pass the request's source address`;

@@ -88,7 +88,7 @@ export class LocalServer {
       control: new PeerControl(runtime),
       whitelist: fourLetterWhitelist(['*']),
     };
-    const words = new FourLetterService(server, runtime.clients.slices, this.log);
+    const words = new FourLetterService(server, runtime.clients, this.log);
   }
 
   get inProcessClients(): InProcessClients {

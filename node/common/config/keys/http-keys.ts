@@ -20,6 +20,8 @@ export interface HttpConfig {
   readonly admin: AdminConfig | undefined;
   /** Additional host names under which browsers reach this server. */
   readonly names: readonly string[];
+  /** The proxies whose visitors a closed ensemble admits without a login. */
+  readonly admittedProxies: readonly string[];
   /** The service registry's plain and secure port. Without either, it is disabled. */
   readonly isosPort: number | undefined;
   readonly isosHttps: HttpsPort | undefined;
@@ -55,6 +57,7 @@ export function readHttp(settings: Settings, keys: PicketValues, tls: ServerTls)
   return {
     admin: readAdmin(settings, keys['picket.page'], tls),
     names: keys['picket.http.names'],
+    admittedProxies: keys['picket.http.admittedProxies'],
     isosPort: isosPort === 0 ? undefined : isosPort,
     isosHttps: readRegistryHttps(settings, keys, tls.client),
   };

@@ -1,4 +1,5 @@
 /** Parses the value of one key: numbers, switches, and the formats of some `picket.*` keys. */
+import { addressBits } from '../../../core/tree/acl/ip-match.ts';
 import { validatePath } from '../../../core/tree/path.ts';
 import { normalizePunctuation } from '../text-file.ts';
 import { BASE_RULE, isValidBaseTopic } from './mqtt-base.ts';
@@ -109,6 +110,13 @@ export function parseHostNames(text: string, reject: Reject): readonly string[] 
     reject('must be a comma-separated list of host names, without scheme or port');
   }
   return names;
+}
+
+export function parseAddresses(text: string, reject: Reject): readonly string[] {
+  const addresses = text.split(/[\s,]+/).filter((address) => address !== '');
+  if (addresses.some((address) => addressBits(address) === null))
+    reject('must be a comma-separated list of IP addresses, such as 127.0.0.1');
+  return addresses;
 }
 
 /** Returns an invalid URL too, so that the other keys of the bridge are still validated. */

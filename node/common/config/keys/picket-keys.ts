@@ -126,6 +126,7 @@ export const PICKET_KEYS = {
 
   // HTTP
   'picket.page': choice('local', ['off', 'local', 'read', 'write'], { isCaseSensitive: true }),
+  'picket.http.admittedProxies': parsed(NONE, format.parseAddresses, { traits: ['access'] }),
   'picket.http.names': parsed(NONE, format.parseHostNames, { traits: ['freeText'] }),
   'picket.isos.port': port(0),
   'picket.isos.securePort': port(0),

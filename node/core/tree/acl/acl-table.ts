@@ -32,9 +32,11 @@ export class AclTable {
     return this.entries.length - 1 - this.free.length;
   }
 
-  /** A snapshot of the ACLs in use. */
-  lists(): readonly AclList[] {
-    const inUse = this.entries.filter((entry) => entry !== null);
+  /** A snapshot of the ACLs in use. Each item of `ignored` discounts one use of a shared ACL. */
+  lists(ignored: readonly AclList[] = []): readonly AclList[] {
+    const inUse = this.entries
+      .filter((entry) => entry !== null)
+      .filter(({ acl, refCount }) => refCount > ignored.filter((it) => it === acl).length);
     return [OPEN_ACL_UNSAFE, ...inUse.map(({ acl }) => acl)];
   }
 

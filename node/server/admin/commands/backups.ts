@@ -1,6 +1,7 @@
 /** The `snapshot` command: authorizes the caller, and streams a backup over HTTP. */
 import type { AdminConfig } from '../../../common/config/keys/http-keys.ts';
 import type { Log } from '../../../core/log-sink.ts';
+import { ACCESS_PATH, BOARD_ADDRESSES_PATH } from '../../../core/tree/access-znodes.ts';
 import { checkAcl } from '../../../core/tree/acl/access.ts';
 import { Perms } from '../../../core/tree/acl/acl.ts';
 import { grantedPermissions } from '../../../core/tree/acl/acl-grants.ts';
@@ -26,7 +27,7 @@ export class Backups {
   /** Streams a backup, or throws an HttpError if the request is rejected. */
   async send(exchange: Exchange): Promise<void> {
     this.checkAuthorized(exchange);
-    if (!exchange.source.isLoopback) this.checkAllReadable(exchange);
+    this.checkAllReadable(exchange);
     this.checkAvailable(exchange);
     this.isSending = true;
     this.nextAllowedAtMs = performance.now() + this.config.snapshotIntervalMs;
@@ -56,14 +57,22 @@ export class Backups {
 
   /**
    * Requires READ on every znode. All permissions on / are not enough, because by default any
-   * client can change the ACL of / and grant them to itself.
+   * client can change the ACL of / and grant them to itself. An open ensemble trusts localhost.
    */
   private checkAllReadable(exchange: Exchange): void {
-    const { ids } = exchange.caller();
-    const { config, replica } = this.runtime;
-    for (const acl of replica.tree.aclLists()) {
-      if (config.skipAcl || checkAcl(acl, Perms.read, ids, config.logins.anySaslUser)) continue;
-      const remedy = 'download the backup from localhost';
+    const { ids, isSuper } = exchange.caller();
+    const { config, replica, clients } = this.runtime;
+    const { isClosed, document } = clients.access;
+    if (isSuper) return;
+    // Whoever has a user's hash can log in with SASL.
+    if (document?.users.length !== 0) {
+      const reason = "a backup contains the users' password hashes";
+      throw new HttpError(403, `Not authorized: ${reason}; log in as the super user`);
+    }
+    if (config.skipAcl || (exchange.source.isLoopback && !isClosed)) return;
+    for (const acl of replica.tree.aclLists([ACCESS_PATH, BOARD_ADDRESSES_PATH])) {
+      if (checkAcl(acl, Perms.read, ids, config.logins.anySaslUser)) continue;
+      const remedy = isClosed ? 'log in as the super user' : 'download the backup from localhost';
       throw new HttpError(403, `Not authorized: you cannot read every znode; ${remedy}`);
     }
   }

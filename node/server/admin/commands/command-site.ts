@@ -9,6 +9,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';
 import type { Site } from '../../http/http-service.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
+import { PUBLIC_COMMANDS, viewForStranger } from '../view/strangers.ts';
 import type { ServerControl, ServerView } from '../view/view-types.ts';
 import { NOT_SERVING } from '../words/four-letter.ts';
 import { Backups } from './backups.ts';
@@ -61,7 +62,7 @@ export class CommandSite implements Site {
     exchange.allow('GET');
     if (name === '') return exchange.send(200, 'text/html', this.renderIndex());
     if (SNAPSHOT_COMMAND_NAMES.includes(name)) return await this.snapshot(exchange);
-    await send(exchange, 200, this.run(name, exchange.query));
+    await send(exchange, 200, this.run(name, exchange));
   }
 
   private renderIndex(): string {
@@ -69,14 +70,17 @@ export class CommandSite implements Site {
     return names.map((name) => `<a href="${this.url}/${name}">${name}</a>\n<br/>\n`).join('');
   }
 
-  private run(name: string, query: URLSearchParams): JsonObject {
+  private run(name: string, exchange: Exchange): JsonObject {
     const command = COMMANDS.find(({ names }) => names.includes(name));
     if (command === undefined) return { command: name, error: `Unknown command: ${name}` };
-    const view = this.deps.view();
+    const isPublic = command.names.some((it) => PUBLIC_COMMANDS.has(it));
+    if (!isPublic) exchange.admitMonitor();
+    const fullView = this.deps.view();
+    const view = isPublic && !exchange.isMonitorAdmitted ? viewForStranger(fullView) : fullView;
     if (!view.isServing && !command.worksWithoutQuorum) {
       return { command: name, error: NOT_SERVING };
     }
-    const result = command.run({ ...this.deps, view, query });
+    const result = command.run({ ...this.deps, view, query: exchange.query });
     const { error = null } = result;
     return { ...result, command: command.names[0], error };
   }

@@ -97,6 +97,7 @@ export type ValueSetView = readonly [name: string, byKey: ReadonlyMap<string, nu
 /** Counters and summaries in output order, under ZooKeeper's names without `zk_`. */
 export interface MetricsView {
   readonly counters: Iterable<readonly [name: string, value: number]>;
+  /** This one, `gaugeSets` and `sets` are keyed by top-level znode. */
   readonly counterSets: Iterable<ValueSetView>;
   readonly gaugeSets: Iterable<ValueSetView>;
   readonly summaries: Iterable<readonly [name: string, summary: SummaryView]>;

@@ -4,30 +4,50 @@ import { systemTimers } from '../../../common/system/system-clock.ts';
 import { InvariantError } from '../../../core/invariant.ts';
 import type { Log } from '../../../core/log-sink.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
+import { parseRemoteAddress } from '../../net/java-address.ts';
 import { LogLimiter } from '../../net/log-limiter.ts';
+import type { AccessControl } from '../../sessions/access/access-control.ts';
 import { type SlicedJob, type SlicedWork, WorkUnits } from '../../sessions/sliced-work.ts';
+import { PUBLIC_COMMANDS, viewForStranger } from '../view/strangers.ts';
 import { type FourLetterServer, runFourLetterWord } from './four-letter.ts';
+
+interface Clients {
+  readonly slices: Pick<SlicedWork, 'add'>;
+  readonly access: Pick<AccessControl, 'admitsMonitor' | 'refusals'>;
+}
 
 export class FourLetterService {
   private readonly server: FourLetterServer;
-  private readonly slices: Pick<SlicedWork, 'add'>;
+  private readonly clients: Clients;
   private readonly log: Log;
   private readonly logLimiter = new LogLimiter(systemTimers);
 
-  constructor(server: FourLetterServer, slices: Pick<SlicedWork, 'add'>, log: Log) {
+  constructor(server: FourLetterServer, clients: Clients, log: Log) {
     this.server = server;
-    this.slices = slices;
+    this.clients = clients;
     this.log = log;
   }
 
   answer(connection: ClientConnection, word: string, argument: Uint8Array): void {
     const onError = (error: unknown): void => this.fail(connection, word, error);
+    const { slices, access } = this.clients;
+    const { remote, certificateSubject: id } = connection;
+    const [address = ''] = parseRemoteAddress(remote).split('%', 1);
+    const isStranger = !access.admitsMonitor(address, id === null ? [] : [{ scheme: 'x509', id }]);
+    if (isStranger && !PUBLIC_COMMANDS.has(word) && this.server.whitelist.has(word)) {
+      access.refusals.record(address);
+      return connection.respond(
+        `${word} is not executed because this ensemble is closed, and ${address} is not allowed; ` +
+          `run on any board: sudo picket allow ${address}\n`,
+      );
+    }
     try {
-      const server = { ...this.server, isSecurePort: connection.isOnSecurePort };
+      const view = isStranger ? () => viewForStranger(this.server.view()) : this.server.view;
+      const server = { ...this.server, view, isSecurePort: connection.isOnSecurePort };
       const response = runFourLetterWord(word, argument, server);
       if (response === null) connection.close(`${word} is missing its argument`);
       else if (typeof response === 'string') connection.respond(response);
-      else this.slices.add(new SlicedResponse(connection, response, onError));
+      else slices.add(new SlicedResponse(connection, response, onError));
     } catch (error) {
       onError(error);
     }

@@ -73,7 +73,11 @@ export class AccessControl {
 
   /** Whether a caller with these verified ids may read and write. */
   admits(address: string, ids: Ids): boolean {
-    if (!meetsRequiredSchemes(ids, this.options.logins)) return false;
+    return meetsRequiredSchemes(ids, this.options.logins) && this.admitsMonitor(address, ids);
+  }
+
+  /** For four-letter words, commands and metrics, which ZooKeeper's required logins do not cover. */
+  admitsMonitor(address: string, ids: Ids): boolean {
     return !this.isClosed || isVerified(ids) || this.isListed(address);
   }
 

@@ -18,13 +18,13 @@ export class ApiError extends Error {
 /** Includes the path, because behind a proxy several ensembles' web UIs can share one origin. */
 const LOGIN_KEY = `picket login ${location.pathname}`;
 
-const LOGIN_REVOKED = 'Your user and password no longer match any ACL.';
+const LOGIN_REVOKED = 'Your user and password are no longer valid.';
 
 export const authorization = signal(storage()?.getItem(LOGIN_KEY) ?? null);
 export const currentUser = signal<CurrentUser>({ user: null, isWritable: false });
 /** Set if the server, rather than the user, ended the login. */
 export const logoutReason = signal<string | null>(null);
-/** Set while the server requires a login for all reads. The message names the required schemes. */
+/** Set while the server admits this visitor only with a login. The message says why. */
 export const loginRequirement = signal<string | null>(null);
 /** Incremented to reload everything on screen. */
 export const revision = signal(0);

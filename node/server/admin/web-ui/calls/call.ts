@@ -1,6 +1,7 @@
 /** One API request of the web UI: its caller, its parameters and its access to the tree. */
 
 import type { JsonObject } from '../../../../common/formats/json.ts';
+import { isAccessPath } from '../../../../core/tree/access-znodes.ts';
 import type { DataTree } from '../../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../../core/tree/table/znode.ts';
 import { LAGGING_REFUSAL } from '../../../../core/zab/leader/catch-up.ts';
@@ -101,7 +102,7 @@ export class ApiCall {
 
   /** The result is valid until the next `await`. Like `exists`, this checks no ACL. */
   requireZnode(path: string): Znode {
-    const node = this.tree.get(path);
+    const node = isAccessPath(path) ? undefined : this.tree.get(path);
     if (node === undefined) throw new HttpError(404, `The znode ${path} does not exist.`);
     return node;
   }

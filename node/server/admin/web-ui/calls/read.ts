@@ -4,6 +4,7 @@ import { formatZxid } from '../../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { Children, Rows, ZnodeResponse } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
+import { countHiddenChildren } from '../queries/access-checker.ts';
 import { listChildrenPage, type RowOptions } from '../queries/children-page.ts';
 import { NATURAL_ORDER, PLAIN_ORDER } from '../queries/name-order.ts';
 import { BYTES_PER_UNIT } from '../queries/scan.ts';
@@ -42,7 +43,8 @@ export async function getZnode(call: ApiCall): Promise<ZnodeResponse> {
 
 export async function getChildren(call: ApiCall): Promise<Children> {
   const { path, access } = call;
-  const { numChildren: count, pzxid } = call.requireReadable(path);
+  const parent = call.requireReadable(path);
+  const [count, pzxid] = [parent.numChildren - countHiddenChildren(parent), parent.pzxid];
   const after = call.query.get('after') ?? '';
   const options = parseRowOptions(call);
   const page = await call.scan(count, (tree) =>

@@ -1,4 +1,5 @@
 /** Time-sliced walk over the part of a subtree that the caller may list, parents first. */
+import { isAccessPath } from '../../../../core/tree/access-znodes.ts';
 import type { DataTree } from '../../../../core/tree/data-tree.ts';
 import { childPath } from '../../../../core/tree/path.ts';
 import type { Znode } from '../../../../core/tree/table/znode.ts';
@@ -27,7 +28,7 @@ export function walkSubtree(
     let chars = 0;
     for (const path of paths) {
       const node = tree.get(path);
-      if (node === undefined) continue;
+      if (node === undefined || isAccessPath(path)) continue;
       const isReadable = call.access.canRead(node.acl);
       if (visit(node, isReadable) && isReadable) {
         for (const { name } of node.children()) {

@@ -8,8 +8,10 @@
  * or from the tree, and an old ACL hides what happened below it. A change is therefore dropped
  * together with those that depend on it. Only a create can outlast its value; see `version`.
  */
+
 import { invariant } from '../../../../core/invariant.ts';
 import { NO_SESSION, SessionId } from '../../../../core/session-id.ts';
+import { isAccessPath } from '../../../../core/tree/access-znodes.ts';
 import { aclBytes } from '../../../../core/tree/acl/access.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../../core/tree/acl/acl.ts';
 import { isInSubtree, parentOf } from '../../../../core/tree/path.ts';
@@ -97,6 +99,7 @@ export class ChangeLog implements ChangeRecorder {
 
   record(kind: ChangeKind, node: Znode, header: TxnHeader): void {
     const { path } = node;
+    if (isAccessPath(path)) return;
     const data = kind === 'data' || kind === 'deleted' ? node.dataView : null;
     const oldAcl = kind === 'acl' || kind === 'deleted' ? node.acl : null;
     const bytes = this.sizeOf(path, data?.length ?? 0, oldAcl);

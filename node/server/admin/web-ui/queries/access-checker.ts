@@ -1,7 +1,9 @@
 /** A caller's permissions under an ACL, using the same check as the client port. */
 import type { Ids } from '../../../../core/request/requests.ts';
+import { isAccessPath } from '../../../../core/tree/access-znodes.ts';
 import { checkAcl } from '../../../../core/tree/acl/access.ts';
 import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../../core/tree/acl/acl.ts';
+import { CONFIG_PATH } from '../../../../core/tree/special-znodes.ts';
 import type { Znode } from '../../../../core/tree/table/znode.ts';
 import type { Row } from '../api-types.ts';
 
@@ -34,7 +36,14 @@ export class AccessChecker {
 
   /** Call only if the user may list the parent. As with `exists`, the stat requires READ. */
   toRow(node: Znode): Row {
-    const { path, dataLength: bytes, numChildren: children, isEphemeral } = node;
+    const { path, dataLength: bytes, isEphemeral } = node;
+    const children = node.numChildren - countHiddenChildren(node);
     return { path, stat: this.canRead(node.acl) ? { bytes, children, isEphemeral } : null };
   }
+}
+
+/** The web UI hides the access znodes from everyone. */
+export function countHiddenChildren(node: Znode): number {
+  if (node.path !== CONFIG_PATH) return 0;
+  return [...node.children()].filter(({ path }) => isAccessPath(path)).length;
 }

@@ -1,10 +1,11 @@
 /** One sorted page of children. The tree stores them in creation order, so this scans them all. */
+import { isAccessPath } from '../../../../core/tree/access-znodes.ts';
 import type { DataTree } from '../../../../core/tree/data-tree.ts';
 import { childPath } from '../../../../core/tree/path.ts';
 import type { NameSink } from '../../../../core/tree/table/znode-table.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import type { Row, Rows } from '../api-types.ts';
-import type { AccessChecker } from './access-checker.ts';
+import { type AccessChecker, countHiddenChildren } from './access-checker.ts';
 import { type NameOrder, nameOfKey, PLAIN_ORDER } from './name-order.ts';
 import { previewStart } from './previews.ts';
 import { BYTES_PER_UNIT, type Scan } from './scan.ts';
@@ -26,7 +27,7 @@ export function* listChildrenPage(
 ): Scan<Rows> {
   const parent = tree.get(path);
   if (parent === undefined || !access.canRead(parent.acl)) return { rows: [], hasMore: false };
-  const collector = new PageCollector(order, after, limit + 1);
+  const collector = new PageCollector(order, after, limit + 1 + countHiddenChildren(parent));
   const walk = tree.listChildren(parent);
   try {
     while (walk.remaining > 0) {
@@ -37,7 +38,10 @@ export function* listChildrenPage(
   } finally {
     walk.close();
   }
-  const names = collector.sorted().map(nameOfKey);
+  const names = collector
+    .sorted()
+    .map(nameOfKey)
+    .filter((name) => !isAccessPath(childPath(path, name)));
   const nodes = names.slice(0, limit).flatMap((name) => tree.get(childPath(path, name)) ?? []);
   const rows = nodes.map((node): Row => {
     const row = access.toRow(node);

@@ -3,6 +3,7 @@
  * several times faster than a traversal. It must never examine a znode that the caller could not
  * reach by listing from the subtree root, because even the search time would leak information.
  */
+import { isAccessPath } from '../../../../core/tree/access-znodes.ts';
 import type { DataTree } from '../../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../../core/tree/table/znode.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
@@ -37,7 +38,8 @@ export function* search(
   for (const node of tree.all()) {
     if (
       reachable.has(node) &&
-      (matcher.matchesName(node) || (access.canRead(node.acl) && matcher.matchesData(node)))
+      (matcher.matchesName(node) || (access.canRead(node.acl) && matcher.matchesData(node))) &&
+      !isAccessPath(node.path)
     ) {
       if (rows.size === limit) return { rows: yield* sortByPath(rows, order), hasMore: true };
       const row = access.toRow(node);

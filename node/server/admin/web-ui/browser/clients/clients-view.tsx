@@ -109,7 +109,7 @@ function LoginCard({ title }: { readonly title: string }): VNode {
         With <code>picket up</code>, use the login that it printed: the user is <code>super</code>.
       </p>
       <p class="quiet">
-        No user yet? On this board, run <code>sudo picket user add ana</code>, and log in with the
+        No user yet? On any board, run <code>sudo picket user add ana</code>, and log in with the
         password that it prints.
       </p>
     </section>

@@ -75,9 +75,15 @@ function Login({ onDone, requirement }: LoginProps): VNode {
     closeDialog();
     onDone?.();
   };
+  const message =
+    requirement ?? 'Log in as a user from picket user add, or as one that an ACL names.';
+  // A command in a message of the server is at its end.
+  const [text, command] = message.split(/(?<=:) (?=\S*(?:sudo|picket|ansible-playbook) )/);
   return (
     <Form action="Log in" onSubmit={submit} hasCancel={requirement === undefined}>
-      <p>{requirement ?? 'Log in as a user from picket user add, or as one that an ACL names.'}</p>
+      <p>
+        {text} {command !== undefined && <code>{command}</code>}
+      </p>
       <Field label="User" autocomplete="username" value={user} onInput={setUser} />
       <Field
         label="Password"
