@@ -2,6 +2,7 @@
 import base64
 import json
 import logging
+import os
 import queue
 import re
 import sys
@@ -81,6 +82,8 @@ if __name__ == "__main__":
     # Only paho 2 has this argument.
     api = getattr(mqtt, "CallbackAPIVersion", None)
     client = mqtt.Client(api.VERSION2) if api else mqtt.Client()
+    if "MQTT_USERNAME" in os.environ:
+        client.username_pw_set(os.environ["MQTT_USERNAME"], os.environ.get("MQTT_PASSWORD"))
     client.reconnect_delay_set(max_delay=WAIT_S)
     client.connect_async(sys.argv[1], int(sys.argv[2]), keepalive=WAIT_S)
     old: Znodes = {}

@@ -12,6 +12,7 @@ import {
   boardsOf,
   patternOf,
   portableBlocksOf,
+  readPage,
   SETTING_UP,
 } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
@@ -28,8 +29,15 @@ const LONG_RUNNING: ReadonlyArray<readonly [command: RegExp, isReady: RegExp]> =
   // These run until Ctrl-C, and those that print begin with the current state.
   [/^picket (watch|elect|lock -s) /, /(?:)/],
 ];
+const MQTT_PASSWORD_FILE = '/etc/picket/mqtt-password';
 /** Mosquitto must stay root, because its default user may not be mapped in the namespace. */
-const BROKER = 'listener 1883\nallow_anonymous true\nuser root\n';
+const BROKER = `cd /etc; printf 'picket:PASSWORD\\nhome:PASSWORD\\n' >mosquitto.passwords
+  mosquitto_passwd -U mosquitto.passwords
+  printf 'listener 1883\\npassword_file /etc/mosquitto.passwords\\nuser root\\n' >mosquitto.conf
+  exec mosquitto -c mosquitto.conf`;
+
+/** The MQTT reference assumes the login that the guide saves. */
+const MQTT_LOGIN = blocksOf(readPage('docs/use/mqtt.md#following-a-znode'))[0]?.text ?? '';
 
 /** Runs one page's blocks and collects their output. */
 class PageRunner {
@@ -97,7 +105,8 @@ function configFor(blocks: readonly Block[]): string {
   const example = blocksOf(readFile('docs/reference/configuration.md')).find(isConfig)?.text ?? '';
   const added = blocks.filter(isConfig).map(({ text }) => text);
   const set = settingsOf(blocks.filter(({ note }) => note === 'not run: added to zoo.cfg'));
-  return [example, ...added.filter((text) => text !== example), set].join('');
+  const config = [example, ...added.filter((text) => text !== example), set].join('');
+  return config.replace('mqtt.passwordFile=-', `mqtt.passwordFile=${MQTT_PASSWORD_FILE}`);
 }
 
 /** Creates the data and configuration of a stopped ZooKeeper server on every board. */
@@ -130,8 +139,10 @@ async function run(dir: string, names: readonly string[]): Promise<void> {
   }
   createZooKeeperData(boards);
   if (config.includes('picket.mqtt.url')) {
-    fs.writeFileSync(boards.fileOn(1, 'etc/mosquitto.conf'), BROKER);
-    await boards.runAsRoot(1, 'mosquitto -c /etc/mosquitto.conf').waitFor(/running/, TIMEOUT_MS);
+    for (const sid of boards.sids)
+      fs.writeFileSync(boards.fileOn(sid, MQTT_PASSWORD_FILE), 'PASSWORD\n');
+    await boards.run(1, MQTT_LOGIN).awaitSuccess(TIMEOUT_MS);
+    await boards.runAsRoot(1, BROKER).waitFor(/running/, TIMEOUT_MS);
   }
   if (!names.some((name) => SETTING_UP.flat().includes(name))) await startEnsemble(boards);
   for (const page of blocks) {

@@ -178,7 +178,7 @@ describe('Home Assistant', () => {
     home = new HomeAssistant(dir, openPort);
     for (const { tree } of boards.slice(0, 2)) tree.mapJournalDisk(dir);
     boards[2]?.tree.removeFile('sys/class/thermal/thermal_zone0/temp');
-    const settings = settingsOf(BLOCKS).replace(/board1\.local:\d+/, `127.0.0.1:${serverPort}`);
+    const settings = `picket.mqtt.url=mqtt://127.0.0.1:${serverPort}\n${settingsOf(BLOCKS)}`;
     ensemble = await PicketEnsemble.start(3, {
       main: QUICK_BOARD,
       commandPrefix: (sid) => boards[sid - 1]?.commandPrefix ?? [],
