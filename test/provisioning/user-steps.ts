@@ -7,16 +7,16 @@ import { WAIT_MS } from './site.ts';
 
 const CTRL_C = '\x03';
 
-/** Passes the invitation that `script` prints to `work`, and resolves to the inviter's output. */
+/** Passes the `join` command that `script` prints to `work`, and resolves to the inviter's output. */
 export async function withInvitation(
   board: Board,
   script: string,
-  work: (invitation: string) => Promise<void>,
+  work: (command: string) => Promise<void>,
 ): Promise<string> {
   const terminal = board.openTerminal(script);
   try {
-    const [, invitation = ''] = await terminal.waitFor(/picket join (\S+)\s/, WAIT_MS);
-    await work(invitation);
+    const [command] = await terminal.waitFor(/echo \w+ \| sudo picket join \S+(?=\s)/, WAIT_MS);
+    await work(command);
   } finally {
     await interrupt(terminal);
   }

@@ -151,7 +151,7 @@ function newCardRemedy(site: Site): Remedy {
 }
 
 function joinRemedy(site: Site, isMember: boolean): Remedy {
-  const join = boardCommand(site, `join ${isMember ? '--replace ' : ''}HOST/SECRET`);
+  const join = boardCommand(site, `join ${isMember ? '--replace ' : ''}HOST`);
   const command = boardCommand({ file: CONFIG_DEFAULT }, 'invite');
   const invite: Step = { text: 'run', board: 'member', command };
   return new Remedy(invite, run(join, 'then use its invitation on the board'));

@@ -165,7 +165,7 @@ function explainLeft({ file }: PeerConfig): Obstacle {
     reason: 'this board has left its ensemble, whose clients would find an empty tree here',
     remedy: new Remedy(
       run(boardCommand({ file }, 'init'), 'to start a new ensemble, run'),
-      run(boardCommand({ file }, 'join HOST/SECRET'), 'to join one, run'),
+      run(boardCommand({ file }, 'join HOST'), 'to join one, run'),
       `to run standalone, delete the commented-out server lines from ${file}`,
     ),
   };

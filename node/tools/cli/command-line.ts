@@ -9,8 +9,6 @@ import { Argument, Command, Option } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../../firmware-host/host/power/off-times.ts';
 import { CONFIG_DEFAULT } from '../../common/config/default-config.ts';
 import { DEFAULT_BASE } from '../../common/config/keys/mqtt-base.ts';
-import { suggestSpelling } from '../../common/config/spelling.ts';
-import { printableLines } from '../../core/printable.ts';
 import { ExitCode } from '../../server/runtime/exit-codes.ts';
 import {
   addConnectionOptions,
@@ -49,6 +47,7 @@ import {
   SERVERS_MAX,
 } from './up/plan.ts';
 import type { UpArguments } from './up/up-command.ts';
+import { filterError } from './usage-errors.ts';
 
 /**
  * `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code.
@@ -59,7 +58,7 @@ The manual:
   ${name} help --list
   ${name} help --search WORD
   ${name} help troubleshooting`;
-  const program = new Command(name)
+  const program: Command = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')
     .version(packageVersion())
     .addHelpText('after', `\nExample:\n  picket up --peers 3\n${manualHelp}`)
@@ -70,7 +69,7 @@ The manual:
         exitOnClosedOutput();
         process.stdout.write(text);
       },
-      outputError: (text, write) => write(filterError(text)),
+      outputError: (text, write) => write(filterError(text, program, process.argv.slice(2))),
     })
     .hook('preAction', (_program, command) => {
       // A server must keep running when the reader of its log exits.
@@ -325,23 +324,6 @@ function exitOnClosedOutput(): void {
       process.exit(ExitCode.unexpected);
     });
   }
-}
-
-const SUGGESTION_PATTERN =
-  /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
-
-function filterError(text: string): string {
-  // Drop misleading suggestions: by edit distance, Commander offers `--forget` for `--force`.
-  const filtered = text.replace(
-    SUGGESTION_PATTERN,
-    (_all, error: string, input: string, suggestions: string) => {
-      const bestMatch = suggestSpelling(input.split('=')[0] ?? '', suggestions.split(', '));
-      const hint = bestMatch === undefined ? 'See --help.' : `Did you mean ${bestMatch}?`;
-      return `${error}\n(${hint})`;
-    },
-  );
-  // The value of a mistyped option can be a secret, and the message can end up in a log.
-  return printableLines(filtered.replace(/(unknown option '[^=]*)=.*'/s, "$1=…'"));
 }
 
 function addUpCommand(program: Command, setExitCode: (exitCode: number) => void): void {

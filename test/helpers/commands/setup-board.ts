@@ -13,6 +13,9 @@ import { tempDir } from '../system/temp-dir.ts';
 import { assertExit } from './recover-command.ts';
 import { type RunOptions, startPicket } from './run-picket.ts';
 
+/** The command that `init` and `invite` print, up to the host. */
+export const INVITATION = /echo (\w{32}) \| .* join (\S+)(?=\s)/;
+
 export class SetupBoard {
   readonly dir = tempDir();
   readonly file = this.path('zoo.cfg');
@@ -121,8 +124,9 @@ export class SetupBoard {
   /** Runs `init` or `invite` until it prints the command `join`. */
   async invite(line = 'invite', options?: RunOptions) {
     const program = this.start(`${line} --port ${await claimPorts(1)}`, options);
-    const [join, host = '', secret = ''] = await program.waitFor(/join (\S+)\/(\w{32})/);
-    return { program, join, host, secret };
+    const [printed, secret = '', host = ''] = await program.waitFor(INVITATION);
+    // As one line without a shell, the secret can only be an argument.
+    return { program, printed, join: `join ${host}/${secret}`, host, secret };
   }
 
   async write(znode: string): Promise<void> {

@@ -75,7 +75,7 @@ function paste(board: SetupBoard, command = '', more = '', input?: string): Prom
 
 async function rejoin(board: SetupBoard, member: SetupBoard, [invite, join = '']: string[]) {
   const { host, secret, program } = await member.invite(invite);
-  await paste(board, join.replace('HOST/SECRET', `${host}/${secret}`));
+  await paste(board, join.replace('HOST', host), '', secret);
   await program.stop('SIGINT');
   await board.assertHas('/kept');
 }

@@ -85,7 +85,8 @@ for (const [argv, message] of [
   [['power', 'off', '2', '--for', '4'], /must be a duration from 5s to 24h, such as 30s/],
   [['power', 'off', '2', '--for', '25h'], /must be a duration from 5s to 24h/],
   [['power', 'off', '2', '--config', '/nowhere/zoo.cfg'], /zoo\.cfg: cannot be read/],
-  [['cli', '-nosuch'], /unknown option -nosuch/],
+  [['cli', '-sever'], /unknown option -sever/],
+  [['get', '/a', '--sevrer'], /unknown option '--sevrer'\n\(Did you mean --server\?\)/],
   [['cli', '-server', 'a:b:c', 'ls', '/'], /write an IPv6 address as/],
 ] as const) {
   test(`picket ${argv.join(' ')} prints an error and exits with code 2`, async () => {
@@ -94,6 +95,20 @@ for (const [argv, message] of [
     assert.match(stderr, message);
   });
 }
+
+test('no usage error repeats what may be a secret', async () => {
+  const cli = 'cli -timeout 100 -server 127.0.0.1:1';
+  const lines = [
+    ...['set /db -hunter2', 'set /db --hunter2=x', 'set /db a hunter2', 'lock -whunter2 /a true'],
+    ...['board1/hunter2', 'cli -hunter2', `${cli} hunter2`, `${cli} set /db -hunter2`],
+    ...[`${cli} set /db -vhunter2 x`, `${cli} set -b /db hunter2!`, `${cli} create /db a hunter2`],
+  ];
+  for (const line of lines) {
+    const { code, stdout, stderr } = await runPicket(line.split(' '), { input: '' });
+    assert.notEqual(code, 0, line);
+    assert.doesNotMatch(stdout + stderr, /unter2/, line);
+  }
+});
 
 test('cli parses its own single-dash options', async () => {
   const { code, stdout, stderr } = await runPicket([

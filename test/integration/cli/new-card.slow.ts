@@ -86,7 +86,7 @@ describe('the new card of a member', () => {
     };
     await new Program('sh', ['-c', leave], shell).awaitSuccess();
     const [, printed = ''] = /and here: (.*)$/m.exec(warning) ?? assert.fail(warning);
-    const line = printed.replace('HOST/SECRET', `${join.split(' ')[1]} --address ${card.address}`);
+    const line = printed.replace('HOST', `${join.split(' ')[1]} --address ${card.address}`);
     await new Program('sh', ['-c', line], shell).awaitSuccess();
     await card.assertHas('/kept');
   });

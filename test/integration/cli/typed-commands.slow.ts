@@ -59,12 +59,9 @@ test('accepts a typographic minus in a number, and leaves a dash in data unchang
 });
 
 test('suggests quotes for data that consists of two words', async () => {
-  assert.match(
-    await shell('create /two two words\n'),
-    /in straight quotes: create \/two "two words"/,
-  );
+  assert.match(await shell('create /two two words\n'), /in straight quotes: create \/two "…"/);
   const output = await shell('create /set\nset /set “two words”\n');
-  assert.match(output, /Only the first word .* set \/set "two words"/);
+  assert.match(output, /Only the first word .* set \/set "…"/);
 });
 
 test('runs commands from a file saved by Notepad', async () => {

@@ -33,9 +33,9 @@ export async function runJoin(
 ): Promise<CommandResult> {
   let joining: Promise<CommandResult> | undefined;
   const onOutput = (text: string, child: ChildProcess): void => {
-    const invitation = / join (\S+\/\w+)/.exec(text)?.[1];
-    if (invitation === undefined) return;
-    joining = runSetup(site, board, ['join', invitation, ...flags]).finally(() =>
+    const [, secret, host] = /echo (\w+) \| .* join (\S+)/.exec(text) ?? [];
+    if (secret === undefined) return;
+    joining = runSetup(site, board, ['join', `${host}/${secret}`, ...flags]).finally(() =>
       child.kill('SIGINT'),
     );
   };

@@ -175,7 +175,7 @@ function aclCommands(): string[] {
     ...[
       'setAcl -s /n world:anyone:cdrwa',
       'setAcl -v 9 /n world:anyone:cdrwa',
-      'create /b x bogus',
+      'create /b x a:bogus',
     ],
     ...['create /d x digest:u:cdrwa', 'setAcl /n auth::cdrwa', 'addauth digest u:p'],
     ...['create /sec "a b" auth::cdrwa', 'getAcl /sec', 'setAcl /n world:anyone:xyz', 'getAcl /n'],

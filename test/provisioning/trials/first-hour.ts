@@ -52,7 +52,10 @@ describe('the first hour', () => {
 
   it('forms an ensemble', async () => {
     const printed = await withInvitation(first, typed('picket init'), async (invitation) => {
-      const command = typed('picket join').replace(/\S+SECRET/, invitation);
+      const command = typed('picket join').replace(
+        /^echo SECRET \| sudo picket join \S+/,
+        invitation,
+      );
       await second.shAsUser(command);
       assert.match(await second.sh('picket doctor'), /2 participants: .* tolerates no/);
       assertPrinted('picket join', await third.shAsUser(command));

@@ -49,7 +49,7 @@ describe('five boards under load', () => {
   });
 
   it('keep a board that loses power right after its join', async (t) => {
-    await whileInviting(first, 'sudo picket invite', async (command) => {
+    await withInvitation(first, 'sudo picket invite', async (command) => {
       for (const board of [second, third]) {
         await join(t, board, command);
         await cyclePower(board);
@@ -62,7 +62,7 @@ describe('five boards under load', () => {
     await fourth.sh(`sed -i s/${fourth.name}/${first.name}/ /etc/hostname /etc/hosts`);
     await reboot(fourth);
     await awaitOutput(fourth, 'journalctl -b -u avahi-daemon', /Host name is board1-2\.local/);
-    await whileInviting(second, 'sudo picket invite', async (command) => {
+    await withInvitation(second, 'sudo picket invite', async (command) => {
       const { output } = await fourth.openTerminal(command).awaitExit(WAIT_MS);
       const [, remedy] = /board1\.local is another machine.*(sudo .*?) NAME/s.exec(output) ?? [];
       assert.ok(remedy, output);
@@ -76,7 +76,7 @@ describe('five boards under load', () => {
   it('admit a board while a member is unplugged', async (t) => {
     await second.cutPower();
     await awaitWrites();
-    await whileInviting(first, 'sudo picket invite', async (command) => {
+    await withInvitation(first, 'sudo picket invite', async (command) => {
       assert.match(await join(t, fifth, command), /Offline: server 2\./);
     });
     await second.powerOn();
@@ -86,7 +86,7 @@ describe('five boards under load', () => {
   it('take back a board with a new card', async (t) => {
     await first.reflash();
     await site.installPackage(first);
-    await whileInviting(third, 'sudo picket invite', async (command) => {
+    await withInvitation(third, 'sudo picket invite', async (command) => {
       await assert.rejects(first.shAsUser(command), /add --replace/);
       assert.match(await join(t, first, `${command} --replace`), /Joined as server 1\./);
     });
@@ -184,15 +184,6 @@ async function assertEquipped(board: Board, member: Board): Promise<void> {
     systemctl is-enabled picket-backup.timer; systemctl is-active picket-backup.timer`;
   assert.equal(await board.sh(script), await member.sh(script));
   await board.sh('ls /var/backups/picket/*.backup');
-}
-
-/** Passes the join command to `work`, and resolves to the inviter's output. */
-function whileInviting(
-  board: Board,
-  script: string,
-  work: (command: string) => Promise<void>,
-): Promise<string> {
-  return withInvitation(board, script, (invitation) => work(`sudo picket join ${invitation}`));
 }
 
 function join(t: TestContext, board: Board, command: string): Promise<string> {

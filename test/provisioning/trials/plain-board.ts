@@ -46,8 +46,8 @@ function defineEnsembleTests(): void {
 
   it('runs one Node.js process and no systemd-notify after init or join', async () => {
     await Promise.all(boards.map((board) => install(board, packageVersion())));
-    await withInvitation(first, 'sudo picket init', async (invitation) => {
-      for (const board of [second, third]) await board.shAsUser(`sudo picket join ${invitation}`);
+    await withInvitation(first, 'sudo picket init', async (join) => {
+      for (const board of [second, third]) await board.shAsUser(join);
     });
     await site.runOnAll(IGNORE_LOAD, boards);
     await assertAgent('loop', boards);

@@ -194,9 +194,9 @@ async function install(version: string): Promise<string[]> {
 
 async function formEnsemble(options: string): Promise<void> {
   await Promise.all(boards.map(addMarginalSupply));
-  await withInvitation(first, `sudo picket init ${options}`, async (invitation) => {
+  await withInvitation(first, `sudo picket init ${options}`, async (join) => {
     for (const board of [second, third])
-      await board.shAsUser(`sudo picket join ${invitation} --domain rack=${board.name}`);
+      await board.shAsUser(`${join} --domain rack=${board.name}`);
   });
 }
 

@@ -65,7 +65,10 @@ describe('flashed cards', () => {
 
   it('take that board back when a person says so', async () => {
     await withInvitation(second, 'sudo picket invite', async (invitation) => {
-      const command = typed('--replace').replace(/\S+SECRET/, invitation);
+      const command = typed('--replace').replace(
+        /^echo SECRET \| sudo picket join \S+/,
+        invitation,
+      );
       assert.match(await first.shAsUser(command), /Joined as server 1\./);
     });
     await first.cutPower();

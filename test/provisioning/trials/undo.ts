@@ -151,8 +151,8 @@ async function prepare(board: Board): Promise<void> {
 }
 
 async function join(command: string, boards: readonly Board[]): Promise<void> {
-  await withInvitation(first, command, async (invitation) => {
-    for (const board of boards) await board.shAsUser(`sudo picket join ${invitation}`);
+  await withInvitation(first, command, async (join) => {
+    for (const board of boards) await board.shAsUser(join);
   });
 }
 

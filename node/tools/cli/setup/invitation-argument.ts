@@ -12,7 +12,7 @@ import { INVITATION_PORT } from './limits.ts';
 
 const REMEDY = 'copy it from the output of picket init or picket invite';
 const GENERATOR = `openssl rand -hex ${SECRET_DIGITS / 2}`;
-/** Fewer than one in ten million random secrets has fewer. */
+/** Fewer than one in a million random secrets has fewer. */
 const DISTINCT_DIGITS_MIN = 8;
 const DIGITS = `[0-9a-f]{${SECRET_DIGITS}}`;
 const SECRET = new RegExp(DIGITS, 'i');
@@ -27,8 +27,13 @@ export async function readInvitation(
   const [inviter, other] = attempt(() => parseConnectString(text).hosts) ?? [];
   // A secret in the place of the host must not go to a name server.
   if (inviter === undefined || other !== undefined || SECRET.test(host))
-    throw new CommandError(`the invitation must be HOST/SECRET or HOST:PORT/SECRET; ${REMEDY}`);
-  if (file === undefined) return { inviter, secret: parseSecret(inline || (await readLine())) };
+    throw new CommandError(`the invitation must be HOST or HOST:PORT; ${REMEDY}`);
+  if (file === undefined) {
+    const secret = parseSecret(inline || (await readLine()));
+    const risk = 'other users of this board can read a secret in the arguments';
+    if (inline !== '') warn(`${risk}, and sudo logs it; end the invitation after this join`);
+    return { inviter, secret };
+  }
   if (inline !== '')
     throw new CommandError(
       '--secret-file: give the name of a file, and the invitation without /SECRET',
@@ -39,9 +44,14 @@ export async function readInvitation(
 /** For `init` and `invite`. */
 export function readChosenSecret(file: string): string {
   const secret = readSecretFile(file);
-  if (new Set(secret).size < DISTINCT_DIGITS_MIN || /^(.+)\1+$/.test(secret))
-    warn(`--secret-file: ${file} has a secret that others can guess; make one with: ${GENERATOR}`);
-  return secret;
+  const digits = Array.from(secret, (it) => Number.parseInt(it, 16));
+  // Few different steps between the digits reveal a sequence such as 00112233.
+  const steps = digits.slice(1).map((digit, index) => (digit - (digits[index] ?? 0)) & 15);
+  const isVaried = [digits, steps].every((it) => new Set(it).size >= DISTINCT_DIGITS_MIN);
+  if (isVaried && !/^(.{8,})\1/.test(secret)) return secret;
+  throw new CommandError(
+    `--secret-file: ${file} has a secret that others can guess; make one with: ${GENERATOR}`,
+  );
 }
 
 function readSecretFile(file: string): string {
@@ -53,7 +63,7 @@ function readSecretFile(file: string): string {
 
 function parseSecret(text: string, remedy = REMEDY): string {
   const [, secret] =
-    new RegExp(`(?:^|/)(${DIGITS})(?:\\s|$)`).exec(text.trim().toLowerCase()) ?? [];
+    new RegExp(`(?:^|[/\\s])(${DIGITS})(?:\\s|$)`).exec(text.trim().toLowerCase()) ?? [];
   if (secret !== undefined) return secret;
   throw new CommandError(`the secret must be ${SECRET_DIGITS} hexadecimal digits; ${remedy}`);
 }

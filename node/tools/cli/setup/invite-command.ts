@@ -154,10 +154,12 @@ function describeInvitation(
   const [address, ...alternatives] = hosts.map((it) => formatAddress(it, options.port));
   const [host = ''] = hosts;
   const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
-  const command = picket(`join ${address}${secretOption(options) || `/${secret}`}`, false);
+  const command = picket(`join ${address}${secretOption(options)}`, false);
+  // Every shell has `echo` built in, so the secret is in no process's arguments.
+  const pipe = options.secretFile === undefined ? `echo ${secret} | ` : '';
   return [
     `On each other board, within ${formatAge(options.for)}:`,
-    board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
+    board.server.unit ? `  ${pipe}sudo ${command}` : `  ${pipe}${command} --config FILE${ports}`,
     ...(alternatives.length > 0
       ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
       : []),

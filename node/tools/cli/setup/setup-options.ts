@@ -56,8 +56,8 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
     },
   );
 
-  addServerOptions(define('join', 'add this board to an ensemble', '192.168.1.11/SECRET'))
-    .argument('<invitation>', 'HOST[:PORT]/SECRET; without /SECRET, it is read from standard input')
+  addServerOptions(define('join', 'add this board to an ensemble', '192.168.1.11'))
+    .argument('<invitation>', 'HOST[:PORT]; the secret is read from standard input')
     .addHelpText('after', unattended)
     .option('--secret-file <file>', 'read the secret from this file')
     .option('--replace', 'with a new disk: take the id of the offline member of this name', false)

@@ -86,6 +86,6 @@ export function reportOnce(board: LocalBoard): (error: unknown) => void {
 }
 
 export function rejoinAdvice(board: LocalBoard): string {
-  const join = boardCommand(board, 'join --replace HOST/SECRET');
+  const join = boardCommand(board, 'join --replace HOST');
   return `run ${picket('invite', true)} on a member, and here: ${join}`;
 }

@@ -5,6 +5,7 @@
  */
 import { normalizePunctuation } from '../../../common/config/text-file.ts';
 import { normalizeValue } from '../pasted-options.ts';
+import { isSafeToRepeat, NOT_SHOWN } from '../usage-errors.ts';
 import { CliError } from './cli-error.ts';
 
 export interface Flags {
@@ -67,7 +68,10 @@ function parseFlagWord(
   for (let i = 1; i < word.length; i += 1) {
     const letter = word.charAt(i);
     const position = letter === ':' ? -1 : letters.indexOf(letter);
-    if (position === -1) throw new CliError(`Unrecognized option: ${word}`);
+    if (position === -1) {
+      const hidden = `${NOT_SHOWN}; put -- before data that starts with a dash`;
+      throw new CliError(`Unrecognized option: ${isSafeToRepeat(word, []) ? word : hidden}`);
+    }
     if (letters.charAt(position + 1) !== ':') {
       values.set(letter, '');
       continue;
@@ -89,7 +93,8 @@ function parseInt32(letter: string, rawWord: string | undefined): number | undef
   const text = normalizeValue(rawWord);
   const value = Number(text);
   if (!/^[+-]?\d+$/.test(text) || value !== (value | 0)) {
-    throw new CliError(`-${letter} takes a 32-bit integer, not '${text}'`);
+    // The text may be the rest of a secret that starts with this flag.
+    throw new CliError(`-${letter} takes a 32-bit integer`);
   }
   return value;
 }

@@ -7,6 +7,7 @@ import {
   connectionOptions,
 } from '../../management/connection/connection-options.ts';
 import { normalizeValue } from '../pasted-options.ts';
+import { isSafeToRepeat, NOT_SHOWN } from '../usage-errors.ts';
 
 export interface CliOptions extends ConnectionOptions {
   readonly timeoutMs: number;
@@ -50,7 +51,7 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
     const option = normalizePunctuation(name).replace(/^--(?=\w)/, '-');
     if (!option.startsWith('-')) break;
     if (inlineValue !== undefined && !OPTIONS_WITH_VALUE.has(option)) {
-      return failure(`unknown option ${name}=…; usage: ${CLI_USAGE}`);
+      return unknownOption(name, '=…');
     }
     if (option === '-h' || option === '-help') return { kind: 'help' };
     if (option === '-r') readOnly = true;
@@ -71,7 +72,7 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
       }
     } else if (option !== '-waitforconnection') {
       // Any other option is an error. -waitforconnection is ignored, because this CLI always waits.
-      return failure(`unknown option ${name}; usage: ${CLI_USAGE}`);
+      return unknownOption(name);
     }
   }
   const options = {
@@ -81,6 +82,12 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
     command: argv.slice(index),
   };
   return { kind: 'run', options };
+}
+
+function unknownOption(name: string, suffix = ''): ParsedOptions {
+  const known = [...OPTIONS_WITH_VALUE, '-tls', '-help', '-waitforconnection'];
+  const shown = isSafeToRepeat(name, known) ? name + suffix : `(${NOT_SHOWN})`;
+  return failure(`unknown option ${shown}; usage: ${CLI_USAGE}`);
 }
 
 function failure(message: string): ParsedOptions {

@@ -22,8 +22,10 @@ const CREATE: Command = {
   dataIndex: 1,
   operandsMin: 1,
   async run(context, flags) {
-    const [path = '', data = null, aclText] = flags.operands;
-    if (aclText !== undefined && !/^\w+:./.test(aclText)) {
+    const [path = '', data = null, word] = flags.operands;
+    // The second word of a secret must not appear in the error.
+    const aclText = word === undefined || /^\w+:./.test(word) ? word : '…';
+    if (aclText === '…') {
       context.err(
         `The argument after the data is parsed as an ACL. ${quotingHint('create', flags)}`,
       );
@@ -144,15 +146,14 @@ async function setAclRecursively(
   }
 }
 
-function quotingHint(name: string, { operands: [path, ...words] }: Flags): string {
-  const data = words.join(' ').replace(/^[“„‘](.*)[”“’]$/, '$1');
-  const quote = data.includes('"') ? "'" : '"';
-  return `Put data with spaces in straight quotes: ${name} ${path} ${quote}${data}${quote}`;
+/** The data is not repeated, because it may be a secret. */
+function quotingHint(name: string, { operands: [path] }: Flags): string {
+  return `Put data with spaces in straight quotes: ${name} ${path} "…"`;
 }
 
 function decodeBase64(text: string): Buffer {
   if (!/^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}(?:==)?|[A-Za-z\d+/]{3}=?)?$/.test(text)) {
-    throw new CliError(`'${text}' is not base64`);
+    throw new CliError('the data is not base64');
   }
   return Buffer.from(text, 'base64');
 }

@@ -26,7 +26,7 @@ export function wasNeverSetUp({ config, isRunning }: LocalServer): boolean {
 
 /** A new card cannot tell how its ensemble was installed. */
 export function describeReplacement(config: PeerConfig): string[] {
-  const join = boardCommand(config, 'join --replace HOST/SECRET');
+  const join = boardCommand(config, 'join --replace HOST');
   const site = playbookCommand('site');
   if (config.installation === 'ansible')
     return [`To make it a member, list all boards in the inventory, and run: ${site}`];

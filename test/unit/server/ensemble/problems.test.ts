@@ -79,7 +79,7 @@ test('a standalone server at the address of a member gets the remedy of the inst
   assert.deepEqual(commands('init'), [
     'sudo picket leave --local',
     'sudo picket invite',
-    'sudo picket join --replace HOST/SECRET',
+    'sudo picket join --replace HOST',
   ]);
   assert.deepEqual(commands('ansible'), [
     'sudo systemctl stop picket && sudo picket set-aside',

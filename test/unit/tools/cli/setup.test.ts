@@ -12,7 +12,10 @@ import { pskContextOptions } from '../../../../node/common/tls/context-options.t
 import { ExitCode } from '../../../../node/server/runtime/exit-codes.ts';
 import { addCaller, type Caller } from '../../../../node/tools/cli/setup/founding.ts';
 import { type Channel, connect, listen } from '../../../../node/tools/cli/setup/invitation.ts';
-import { readInvitation } from '../../../../node/tools/cli/setup/invitation-argument.ts';
+import {
+  readChosenSecret,
+  readInvitation,
+} from '../../../../node/tools/cli/setup/invitation-argument.ts';
 import { adoptSharedKeys, listSharedKeys } from '../../../../node/tools/cli/setup/shared-keys.ts';
 import { editConfig, writeEdit } from '../../../../node/tools/management/board/config-editor.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';
@@ -26,7 +29,7 @@ const DENIED = { exitCode: ExitCode.denied };
 test('a secret file may have any encoding, or the whole command', async () => {
   const file = path.join(tempDir(), 'secret');
   const utf16 = () => Buffer.from(`\ufeff${SECRET}\r\n`, 'utf16le');
-  const texts = [SECRET.toUpperCase(), `\ufeff${SECRET}\r\n`, ` sudo picket join a/${SECRET}\n`];
+  const texts = [SECRET.toUpperCase(), `\ufeff${SECRET}\r\n`, ` echo ${SECRET} | picket join a\n`];
   for (const content of [...texts, utf16(), utf16().swap16()]) {
     fs.writeFileSync(file, content);
     assert.deepEqual(await readInvitation('a', file), {
@@ -34,6 +37,18 @@ test('a secret file may have any encoding, or the whole command', async () => {
       secret: SECRET,
     });
   }
+});
+
+test('a secret that others can guess is refused', () => {
+  const file = path.join(tempDir(), 'secret');
+  const read = (secret: string): string => {
+    fs.writeFileSync(file, secret);
+    return readChosenSecret(file);
+  };
+  const sequences = ['00112233445566778899aabbccddeeff', '1234567890'.repeat(4).slice(0, 32)];
+  for (const secret of ['0'.repeat(32), SECRET, '9f3c51e7a0b86d24'.repeat(2), ...sequences])
+    assert.throws(() => read(secret), /others can guess; make one with: openssl/, secret);
+  assert.equal(read('6c1f0e9ab4d27735e8a90c4b1fd36e52'), '6c1f0e9ab4d27735e8a90c4b1fd36e52');
 });
 
 test('the error for a malformed invitation does not repeat the secret', async () => {

@@ -60,8 +60,8 @@ for (const [words, message] of [
   [['-sx'], 'Unrecognized option: -sx'],
   [['-:'], 'Unrecognized option: -:'],
   [['-v'], 'Missing argument for option: v'],
-  [['-v', 'abc'], "-v takes a 32-bit integer, not 'abc'"],
-  [['-v', '2147483648'], "-v takes a 32-bit integer, not '2147483648'"],
+  [['-v', 'abc'], '-v takes a 32-bit integer'],
+  [['-v', '2147483648'], '-v takes a 32-bit integer'],
 ] as const) {
   test(`flags ${words.join(' ')} are rejected`, () => {
     assert.throws(() => parseFlags('sv:', words).int('v'), { message });
@@ -115,7 +115,7 @@ for (const [argv, message] of [
   [['-server'], /no argument found for option -server/],
   [['-timeout', '0'], /-timeout takes milliseconds/],
   [['-timeout', '5s'], /-timeout takes milliseconds/],
-  [['--password=c0ffee'], /unknown option --password=…; /],
+  [['--password=c0ffee'], /unknown option \(not shown, .*\); /],
   [['-x', 'ls'], /unknown option -x; usage: .*picket\S* cli/],
 ] as const) {
   test(`options ${argv.join(' ')} are rejected`, () => {
