@@ -1,7 +1,7 @@
 // Adds 20 to a shared counter. However many copies run at once, no increment is lost.
 import { connect } from 'picket-zk';
 
-const zk = await connect(process.env.PICKET_SERVER ?? '127.0.0.1:2181');
+const zk = await connect();
 const counter = zk.node('/examples/counter');
 await counter.update((old = '0') => old); // creates it if it is missing
 

@@ -3,7 +3,7 @@
 import http from 'node:http';
 import { connect } from 'picket-zk';
 
-const zk = await connect(process.env.PICKET_SERVER ?? '127.0.0.1:2181');
+const zk = await connect();
 const [name] = process.argv.slice(2);
 
 if (name === undefined) {

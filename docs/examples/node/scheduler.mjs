@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, isError } from 'picket-zk';
 
-const zk = await connect(process.env.PICKET_SERVER ?? '127.0.0.1:2181');
+const zk = await connect();
 // Closing the client stops the job and resigns. After a crash, the others wait for session expiry.
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => zk.close());
 const job = await zk.cache('/examples/job');

@@ -4,11 +4,12 @@
  * logging them prints no password.
  */
 
+import { isThisMachine } from '../../common/config/local-names.ts';
 import { explainPendingLookup, keepResolved } from '../../common/names/resolver.ts';
 import { SESSION_TIMING } from '../../core/session-timing.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
-import { LoginError, TlsError } from '../session/client-error.ts';
+import { LoginError, RefusedError, TlsError } from '../session/client-error.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 import { createDial } from '../session/dial.ts';
 import { type Environment, SYSTEM_ENVIRONMENT } from '../session/environment.ts';
@@ -69,6 +70,10 @@ export class Connection {
   private readonly queue: RequestQueue;
   private readonly closed = new AbortController();
   private hasConnected = false;
+  /** Settles once the current session's first server has answered the logins. */
+  private loginsAnswered: Promise<unknown> = Promise.resolve();
+  /** The first refusal of a closed ensemble since the last connection. */
+  private refusal: RefusedError | undefined;
   /** The latest login is that of a reconnect, so no caller would get its error. */
   private isLoginRepeated = false;
   private closing: Promise<void> | undefined;
@@ -83,8 +88,7 @@ export class Connection {
     check('servers', servers, ['a string such as "pi1,pi2,pi3:2181"', STRING[1]]);
     checkOptions(options, CONNECT_RULES);
     if (options.acl !== undefined) toWireAcl(options.acl);
-    const logins = [options.login ?? []].flat();
-    logins.forEach(toCredentials);
+    [options.login ?? []].flat().forEach(toCredentials);
     try {
       parseConnectString(servers);
     } catch (error) {
@@ -93,16 +97,15 @@ export class Connection {
     const connection = new Connection(servers, options, dial ?? dialOf(options), env);
     const deadline = connection.deadline(options);
     try {
-      // This no-op request sends nothing and resolves as soon as there is a session.
-      const connected = connection.read(undefined, deadline, async () => undefined);
-      await Promise.all([connected, ...logins.map((login) => connection.login(login, deadline))]);
+      await connection.awaitLogins(deadline, () => connection.loginsAnswered);
     } catch (error) {
       await connection.close();
       if (!isError(error, 'Timeout')) throw error;
       const reasons = [...connection.connectFailures.values()];
-      const refusal = reasons.find((it) => it instanceof LoginError);
-      if (refusal !== undefined)
-        throw new PicketError('AuthFailed', { detail: refusal.message, cause: refusal });
+      const refusal = connection.refusal ?? reasons.find((it) => it instanceof LoginError);
+      // This board's own server would admit the client, so what remains is an outage.
+      const awaitsOwn = connection.serverList.ordered().some(({ host }) => isThisMachine(host));
+      if (refusal && !(refusal instanceof RefusedError && awaitsOwn)) throw toLoginFailure(refusal);
       const isTls = reasons.some((it) => it instanceof TlsError);
       throw isTls ? new PicketError('TlsFailed', { detail: error.detail }) : error;
     }
@@ -117,6 +120,9 @@ export class Connection {
     this.options = options;
     this.dial = dial;
     this.env = env;
+    // A closed ensemble may admit the client only with them, so they precede the connection.
+    this.logins.push(...[options.login ?? []].flat());
+    this.credentials.push(...this.logins.map(toCredentials));
     this.queue = new RequestQueue(
       () => this.session,
       () => this.describeOutage(),
@@ -189,10 +195,7 @@ export class Connection {
     };
     // Queued, so that earlier calls do not get its permissions or put it into their ACLs.
     this.read(undefined, NO_DEADLINE, send, undefined, { isLogin: true }).catch(() => undefined);
-    // The two no-op requests wait for a session, and throw if the connection has closed.
-    await this.read(undefined, deadline, async () => undefined);
-    await until(deadline, answered);
-    await this.read(undefined, deadline, async () => undefined);
+    await this.awaitLogins(deadline, () => answered);
   }
 
   /** Reports an error of background work. */
@@ -204,7 +207,7 @@ export class Connection {
 
   close(): Promise<void> {
     if (this.closing === undefined) {
-      const sent = this.queue.close(this.failure?.code ?? 'Closed', this.failure?.detail);
+      const sent = this.queue.close(this.failure?.code ?? 'Closed', this.failure);
       // Deferred, so that lock holders are told before the session's znodes are deleted.
       this.closing = sent.then(() => this.closeSession());
       this.closed.abort();
@@ -212,6 +215,13 @@ export class Connection {
       this.notify();
     }
     return this.closing;
+  }
+
+  /** The no-op requests wait for a session, and throw if the connection has closed. */
+  private async awaitLogins(deadline: Deadline, answered: () => Promise<unknown>): Promise<void> {
+    await this.read(undefined, deadline, async () => undefined);
+    await until(deadline, answered());
+    await this.read(undefined, deadline, async () => undefined);
   }
 
   /** Waits only briefly for lock callbacks: one may ignore its abort signal or await `close`. */
@@ -240,6 +250,7 @@ export class Connection {
         !(this.session.client.isBusy && this.queue.hasUnansweredWrite),
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.allowReadOnly ?? false,
+      awaitsAdmission: true,
       requestBytesMax: options.requestBytesMax ?? REQUEST_BYTES_MAX_DEFAULT,
       earlyFailover: {
         mayDropRequests: () => options.failoverDuringWrites || !this.queue.hasUnansweredWrite,
@@ -251,9 +262,9 @@ export class Connection {
       onCallbackError: (error) => this.report(error),
     });
     // The outcome of these calls arrives as a session event.
-    for (const { scheme, bytes } of this.credentials) {
-      session.client.addAuth(scheme, bytes).catch(() => undefined);
-    }
+    this.loginsAnswered = Promise.allSettled(
+      this.credentials.map(({ scheme, bytes }) => session.client.addAuth(scheme, bytes)),
+    );
     session.client.connect().catch(() => undefined);
     return session;
   }
@@ -261,9 +272,9 @@ export class Connection {
   private onSessionEvent(event: SessionEvent): void {
     if (this.closing !== undefined) return;
     if (event === 'AuthFailed') {
-      const cause = this.session.client.failure;
-      this.failure = new PicketError('AuthFailed', { detail: cause?.message, cause });
-      if (this.isLoginRepeated) this.report(this.failure);
+      this.failure = toLoginFailure(this.session.client.failure);
+      const isReported = this.refusal !== undefined && this.failure.code === 'NoAuth';
+      if (this.isLoginRepeated && !isReported) this.report(this.failure);
       return void this.close();
     }
     if (event === 'Disconnected') this.isLoginRepeated = true;
@@ -275,6 +286,7 @@ export class Connection {
     if (this.session.isConnected) {
       this.hasConnected = true;
       this.connectFailures.clear();
+      this.refusal = undefined;
       this.session.lease.repliedAtMs = this.env.nowMs();
     }
     this.queue.update();
@@ -288,6 +300,10 @@ export class Connection {
   private onConnectFailure(server: string, reason: Error): void {
     const isRepeated = this.connectFailures.get(server)?.message === reason.message;
     this.connectFailures.set(server, reason);
+    if (reason instanceof RefusedError && this.refusal === undefined) {
+      this.refusal = reason;
+      if (this.hasConnected) this.report(toLoginFailure(reason));
+    }
     if (!(reason instanceof TlsError) || this.closing !== undefined) return;
     const error = new PicketError('TlsFailed', { detail: reason.message });
     if (this.hasConnected) {
@@ -307,9 +323,14 @@ export class Connection {
       .ordered()
       .flatMap(({ host }) => explainPendingLookup(host) ?? []);
     const errors = this.connectFailures.size > 0 ? [...this.connectFailures.values()] : lookups;
-    const reasons = errors.map(errorMessage).join('; ');
+    const reasons = this.refusal?.message ?? errors.map(errorMessage).join('; ');
     return `no connection to ${this.servers}${reasons === '' ? '' : ` (${reasons})`}`;
   }
+}
+
+function toLoginFailure(cause: Error | undefined): PicketError {
+  const code = cause instanceof RefusedError ? 'NoAuth' : 'AuthFailed';
+  return new PicketError(code, { detail: cause?.message, cause });
 }
 
 function dialOf({ tls, sasl }: ConnectOptions): Dial {

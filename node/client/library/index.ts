@@ -3,6 +3,7 @@ import { lookUpInApplication, setSystemLookup } from '../../common/names/system-
 import type { Client, ConnectOptions } from './api.ts';
 import { LibraryClient } from './client.ts';
 import { Connection } from './connection.ts';
+import { withDefaults } from './defaults.ts';
 
 export type * from './api.ts';
 export { bytes, json, text } from './codecs.ts';
@@ -11,9 +12,10 @@ export { isError, PicketError } from './errors.ts';
 
 /**
  * Opens a session. `servers` is `host:port,host:port/chroot`, where the port defaults to 2181 and
- * the chroot is optional.
+ * the chroot is optional. The servers, logins and TLS default to the commands' variables, such as
+ * PICKET_SERVER and PICKET_SASL_FILE.
  */
-export async function connect(servers: string, options: ConnectOptions = {}): Promise<Client> {
+export async function connect(servers?: string, options: ConnectOptions = {}): Promise<Client> {
   setSystemLookup(lookUpInApplication);
-  return new LibraryClient(await Connection.open(servers, options));
+  return new LibraryClient(await Connection.open(...withDefaults(servers, options)));
 }

@@ -90,7 +90,7 @@ export class RequestQueue {
   private checking: Promise<void> | undefined;
   private nextOrder = 0;
   private closedCode: ErrorCode | undefined;
-  private closedDetail: string | undefined;
+  private closedBy: PicketError | undefined;
 
   constructor(currentSession: () => Session, describeOutage: () => string, chroot: string) {
     this.currentSession = currentSession;
@@ -174,8 +174,8 @@ export class RequestQueue {
   }
 
   /** Fails waiting and later requests with the code. Those in flight may still succeed. */
-  async close(code: ErrorCode, detail?: string): Promise<void> {
-    this.closedDetail = detail;
+  async close(code: ErrorCode, failure?: PicketError): Promise<void> {
+    this.closedBy = failure;
     this.closedCode = code;
     this.sendWaiting();
     // Without a check or a series ahead of them, the waiting requests would be in flight already.
@@ -339,10 +339,10 @@ export class RequestQueue {
     const outcome = isSent && !isRepeatable ? 'unknown' : 'not-done';
     if (typeof failure === 'string' && isErrorCode(failure)) {
       const isOutage = failure === 'Timeout' && !this.currentSession().isConnected;
-      const closedDetail = failure === this.closedCode ? this.closedDetail : undefined;
+      const closedBy = failure === this.closedCode ? this.closedBy : undefined;
       const lockDetail = failure === 'SessionExpired' && session ? LOCK_EXPIRED : undefined;
-      const detail = isOutage ? this.describeOutage() : (closedDetail ?? lockDetail);
-      const cause: unknown = failure === 'Aborted' ? signal?.reason : undefined;
+      const detail = isOutage ? this.describeOutage() : (closedBy?.detail ?? lockDetail);
+      const cause: unknown = failure === 'Aborted' ? signal?.reason : closedBy?.cause;
       return new PicketError(failure, { path, outcome, detail, cause });
     }
     if (!(failure instanceof ZooKeeperError)) return failure;

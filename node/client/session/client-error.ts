@@ -1,4 +1,5 @@
 /** Errors that the client's promises reject with: ZooKeeper's codes, names and messages. */
+import type { Refusal } from '../../common/jute/refusal.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import {
   isSequentialMode,
@@ -68,9 +69,16 @@ export class NotAppliedError extends ZooKeeperError {
 
 /** An AuthFailed with a one-line explanation. */
 export class LoginError extends ZooKeeperError {
-  constructor(message: string) {
-    super(ErrorCode.authFailed);
+  constructor(message: string, code: ErrorCode = ErrorCode.authFailed) {
+    super(code);
     this.message = message;
+  }
+}
+
+/** The NoAuth of a closed ensemble. Its remedies hold for the library and for every command. */
+export class RefusedError extends LoginError {
+  constructor(server: string | undefined, refusal: Refusal) {
+    super(`${server} ${explainAdmission(refusal)}`, ErrorCode.noAuth);
   }
 }
 
@@ -130,4 +138,19 @@ export class MultiError extends ZooKeeperError {
     const op = ops[index];
     return new MultiError(result.err, op?.path, index, results, explainRefusal(result.err, op));
   }
+}
+
+function explainAdmission({ address, requiresLogin, hasLogin }: Refusal): string {
+  const rejection = 'does not accept this login; check the user name and password';
+  if (requiresLogin) {
+    if (hasLogin) return rejection;
+    const remedy = 'set PICKET_SASL_FILE to a file with NAME:PASSWORD';
+    return `requires a login; ${remedy}. To add a user, run on any board: sudo picket user add NAME`;
+  }
+  // Most systems connect from a temporary IPv6 address, which changes daily within its /64.
+  const network = /^(?!fe80)(?:\w+:){4}/.exec(address)?.[0];
+  const note = network === undefined ? '' : ` (if its address changes, allow ${network}:/64)`;
+  const problem = hasLogin ? `${rejection}. Without one, it refuses` : 'does not admit';
+  const remedy = `To admit it${note}, run on any board: sudo picket allow ${address}`;
+  return `${problem} this machine, ${address}. ${remedy}`;
 }

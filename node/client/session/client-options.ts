@@ -20,6 +20,12 @@ export interface ZooKeeperClientOptions {
    * the client switches to a read-write server as soon as it finds one.
    */
   readonly canBeReadOnly?: boolean;
+  /**
+   * Count as connected only once a closed ensemble has admitted the client, and otherwise try the
+   * other servers. Logins must then be added before `connect`. By default, each request fails with
+   * a RefusedError until a login admits the client.
+   */
+  readonly awaitsAdmission?: boolean;
   readonly onState?: (event: SessionEvent) => void;
   /** Called when a connection attempt fails, before the client tries the next server. */
   readonly onConnectFailure?: (server: string, reason: Error) => void;

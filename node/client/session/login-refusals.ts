@@ -1,8 +1,10 @@
 /**
- * Decides when refused logins end a session. Each board has its own users, so one server's refusal
- * does not mean that the others refuse too. An instance lasts until a server admits the client.
+ * Decides when refusals end a session. Servers can differ in the users and addresses that they know,
+ * so one's refusal does not mean that the others refuse too. An instance lasts until a server admits
+ * the client.
  */
-import { LoginError } from './client-error.ts';
+import { isThisMachine } from '../../common/config/local-names.ts';
+import { LoginError, RefusedError } from './client-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 
 export class LoginRefusals {
@@ -27,7 +29,11 @@ export class LoginRefusals {
   }
 
   isFinal(hosts: readonly HostPort[], nowMs: number): boolean {
-    if (hosts.every((host) => this.attempts.get(formatHostPort(host)))) return true;
+    const others = hosts.filter((host) => !this.attempts.get(formatHostPort(host)));
+    if (others.length === 0) return true;
+    // A board's own server admits its programs once it has started, whatever its address is now.
+    if (this.error instanceof RefusedError && others.some(({ host }) => isThisMachine(host)))
+      return false;
     return nowMs >= this.retryUntilMs && this.findUntried(hosts) === undefined;
   }
 }

@@ -110,6 +110,7 @@ export class ZooKeeperClient {
       mayReturn: options.mayReturn,
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.canBeReadOnly ?? false,
+      awaitsAdmission: options.awaitsAdmission ?? false,
       expiresWithoutContact: options.expiresWithoutContact ?? false,
       abandoned: options.abandoned,
       requestBytesMax: options.requestBytesMax ?? Number.POSITIVE_INFINITY,

@@ -12,6 +12,7 @@
 import { type ConnectResponse, PASSWORD_BYTES } from '../../common/jute/connect.ts';
 import { JuteError } from '../../common/jute/errors.ts';
 import { JuteReader } from '../../common/jute/reader.ts';
+import { readRefusal } from '../../common/jute/refusal.ts';
 import { decodeReplyHeader } from '../../common/jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../../common/jute/requests.ts';
 import { JuteWriter } from '../../common/jute/writer.ts';
@@ -24,7 +25,14 @@ import { SYNC_PROBE_PATH } from '../../core/request/sync-probe.ts';
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
 import { SESSION_TIMING } from '../../core/session-timing.ts';
 import { AbandonedSession } from './abandoned-session.ts';
-import { LoginError, LoginRequiredError, TlsError, ZooKeeperError } from './client-error.ts';
+import { withAdmissionCheck } from './admission-check.ts';
+import {
+  LoginError,
+  LoginRequiredError,
+  RefusedError,
+  TlsError,
+  ZooKeeperError,
+} from './client-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import { type EarlyFailoverOptions, SilenceMonitor } from './early-failover.ts';
 import type { Environment } from './environment.ts';
@@ -63,6 +71,7 @@ export interface SessionOptions {
   readonly mayReturn: (() => boolean) | undefined;
   readonly sessionTimeoutMs: number;
   readonly canBeReadOnly: boolean;
+  readonly awaitsAdmission: boolean;
   readonly expiresWithoutContact: boolean;
   readonly abandoned: AbandonedSession | undefined;
   readonly requestBytesMax: number;
@@ -393,11 +402,22 @@ export class ZooKeeperSession {
           readOnly: this.options.canBeReadOnly,
           hasReadOnly: true,
           wantsReplay: this.options.onReplayed !== undefined,
+          wantsRefusal: this.options.awaitsAdmission,
         },
         {
-          onHandshake: (response) => this.onHandshake(host, response),
-          onFrame: (frame) => this.onFrame(frame),
-          onEnd: (reason) => this.onEnd(connection, reason),
+          ...withAdmissionCheck(
+            {
+              onHandshake: (response) => this.onHandshake(host, response),
+              onFrame: (frame) => this.onFrame(frame),
+              onEnd: (reason) => this.onEnd(connection, reason),
+            },
+            {
+              connection: () => connection,
+              logins: () => this.auths.map(({ request }) => request),
+              send: (xid, request) => this.sendFrame(xid, request),
+              isResuming: this.hasRealSession,
+            },
+          ),
           ...(abandoned && this.eventsToClose(abandoned, host)),
         },
       );
@@ -517,7 +537,9 @@ export class ZooKeeperSession {
       throw new JuteError(`received reply ${xid}, expected ${call?.xid ?? 'none'}`);
     }
     // Remove the call last, so that it fails with the connection if its reply is malformed.
-    call.onReply(err, body);
+    const refusal = err === ErrorCode.noAuth ? readRefusal(body) : undefined;
+    if (refusal === undefined) call.onReply(err, body);
+    else call.onFailure(new RefusedError(this.server, refusal));
     if (call === this.renewal) this.renewal = undefined;
     else this.inFlight.shift();
     if (call.request.type === OpCode.removeWatches)
@@ -577,7 +599,8 @@ export class ZooKeeperSession {
   /** After a refused login, tries each other server next. Returns the refusal once it is final. */
   private noteRefusal(server: string, reason: Error): LoginError | undefined {
     const nowMs = this.env.nowMs();
-    if (reason instanceof LoginError) {
+    // A session may yet be admitted, as when its board has a new address, so it lasts until expiry.
+    if (reason instanceof LoginError && !(reason instanceof RefusedError && this.hasRealSession)) {
       // The servers that have admitted this session may be restarting.
       const retryMs = this.hasRealSession ? this.grantedTimeoutMs / 2 : 0;
       this.refusals ??= new LoginRefusals(reason, nowMs + retryMs);

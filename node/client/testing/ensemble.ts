@@ -74,7 +74,9 @@ export class ProcessEnsemble implements TestEnsemble {
 
   async connect(options: TestClientOptions = {}): Promise<Client> {
     checkOptions(options, { ...CONNECT_RULES, chroot: STRING });
-    const { chroot = '/', sessionTimeoutMs = SESSION_TIMEOUT_MS_DEFAULT, ...others } = options;
+    const { chroot = '/', sessionTimeoutMs = SESSION_TIMEOUT_MS_DEFAULT, ...given } = options;
+    // The variables of the developer's shell are meant for another ensemble.
+    const others = { ...given, login: given.login ?? [], tls: given.tls ?? false };
     checkPath(chroot);
     this.expectOpen();
     if (chroot !== '/') await this.createChroot(chroot, others);

@@ -6,6 +6,7 @@
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { JuteReader } from './reader.ts';
+import { REFUSAL_MARKER, type Refusal, readRefusal, writeRefusalBody } from './refusal.ts';
 import { JuteWriter } from './writer.ts';
 
 export const PASSWORD_BYTES = 16;
@@ -27,6 +28,8 @@ export interface ConnectRequest {
   readonly hasReadOnly: boolean;
   /** Picket only: the client asks about interrupted writes (replay.ts). Needs `hasReadOnly`. */
   readonly wantsReplay?: boolean;
+  /** Picket only: the client can read a `refusal`. Needs `hasReadOnly`. */
+  readonly wantsRefusal?: boolean;
 }
 
 export interface ConnectResponse {
@@ -39,6 +42,8 @@ export interface ConnectResponse {
   readonly hasReadOnly: boolean;
   /** Only in response to `wantsReplay`: every running server supports it. */
   readonly canReplay?: boolean;
+  /** Only in response to `wantsRefusal`: a closed ensemble has not admitted the connection yet. */
+  readonly refusal?: Refusal | undefined;
 }
 
 /** Decodes a frame without its length prefix. Ignores trailing bytes, as ZooKeeper does. */
@@ -51,9 +56,13 @@ export function decodeConnectRequest(frame: Buffer): ConnectRequest {
   const password = reader.bufferOrNull();
   const hasReadOnly = reader.remaining > 0;
   const readOnly = hasReadOnly && reader.lenientBoolean();
-  const wantsReplay = reader.remaining >= 4 && reader.int() === REPLAY_MARKER;
+  const nextMarker = (): number => (reader.remaining >= 4 ? reader.int() : 0);
+  const marker = nextMarker();
+  const wantsReplay = marker === REPLAY_MARKER;
+  const wantsRefusal = (wantsReplay ? nextMarker() : marker) === REFUSAL_MARKER;
   const request = { protocolVersion, lastZxidSeen, timeoutMs, session, password, readOnly };
-  return { ...request, hasReadOnly, ...(wantsReplay && { wantsReplay }) };
+  const wishes = { ...(wantsReplay && { wantsReplay }), ...(wantsRefusal && { wantsRefusal }) };
+  return { ...request, hasReadOnly, ...wishes };
 }
 
 /** The result includes the length prefix. */
@@ -64,6 +73,7 @@ export function encodeConnectRequest(request: ConnectRequest): Buffer {
   writer.session(request.session).buffer(request.password);
   if (request.hasReadOnly) writer.boolean(request.readOnly);
   if (request.wantsReplay) writer.int(REPLAY_MARKER);
+  if (request.wantsRefusal) writer.int(REFUSAL_MARKER);
   return writer.patchInt(start, writer.length - 4).take();
 }
 
@@ -74,6 +84,7 @@ export function encodeConnectResponse(response: ConnectResponse): Buffer {
   writer.int(response.canReplay ? REPLAY_MARKER : 0);
   writer.int(response.timeoutMs).session(response.session).buffer(response.password);
   if (response.hasReadOnly) writer.boolean(response.readOnly);
+  if (response.refusal) writeRefusalBody(writer, response.refusal);
   return writer.patchInt(start, writer.length - 4).take();
 }
 
@@ -98,6 +109,8 @@ export function decodeConnectResponse(frame: Buffer): ConnectResponse {
   const password = reader.bufferOrNull();
   const hasReadOnly = reader.remaining > 0;
   const readOnly = hasReadOnly && reader.boolean();
+  const refusal = readRefusal(reader);
   reader.finish('ConnectResponse');
-  return { timeoutMs, session, password, readOnly, hasReadOnly, ...(canReplay && { canReplay }) };
+  const extensions = { ...(canReplay && { canReplay }), ...(refusal && { refusal }) };
+  return { timeoutMs, session, password, readOnly, hasReadOnly, ...extensions };
 }

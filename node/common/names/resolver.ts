@@ -54,9 +54,13 @@ export const lookUpPeer: Resolve = async (host, signal) => {
 
 /**
  * For connections that may send a login. DHCP can give an address to another host, so the last
- * known ones serve only for a while, and never for a name that is known to be gone.
+ * known ones serve only for a while, and never for a name that is known to be gone. A board is
+ * tried over IPv4 first: a closed ensemble knows a client by its address, and IPv6 ones rotate.
  */
-export const lookUpService: Resolve = (host, signal) => waitFor(refreshOrReuse(host), signal);
+export const lookUpService: Resolve = async (host, signal) => {
+  const addresses = await waitFor(refreshOrReuse(host), signal);
+  return isMdnsName(host) ? addresses.toSorted((a, b) => net.isIP(a) - net.isIP(b)) : addresses;
+};
 
 /**
  * Why `host` has no address, if it has none. Call it before starting a short timeout for a server,

@@ -234,6 +234,7 @@ export class Handshake {
         readOnly: this.host.isReadOnly,
         hasReadOnly: request?.hasReadOnly ?? false,
         canReplay: wantsReplay && this.host.canReplay,
+        refusal: request?.wantsRefusal ? client.session.login.refusal : undefined,
       }),
     );
   }

@@ -1,6 +1,7 @@
 /** Parses the arguments of `picket`, runs the subcommand and sets the exit code. */
 import process from 'node:process';
 import { CommanderError } from 'commander';
+import { readVariable, VARIABLES } from '../../client/session/variables.ts';
 import { setInvocation } from '../../common/formats/command-text.ts';
 import { ExitCode } from '../../server/runtime/exit-codes.ts';
 import { picketInvocation } from '../management/command/invocation.ts';
@@ -10,6 +11,8 @@ import { normalizeArguments } from './pasted-options.ts';
 
 export async function runCommandLine(words: readonly string[]): Promise<void> {
   try {
+    // Commander would take an empty variable for a value.
+    for (const name of Object.values(VARIABLES)) if (!readVariable(name)) delete process.env[name];
     const invocation = picketInvocation();
     setInvocation(invocation, 'SUDO_USER' in process.env);
     const program = createProgram(invocation, (exitCode) => {

@@ -1,5 +1,6 @@
 /** TLS and SASL in the client and the library, against a server with a secure and a plain port. */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -14,6 +15,7 @@ import { claimPorts } from '../../helpers/net/ports.ts';
 import { TcpProxy } from '../../helpers/net/tcp-proxy.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import {
   BOB,
   checkLibraryLogins,
@@ -47,6 +49,48 @@ describe('a client with TLS and SASL', () => {
 
   it('logs in, and explains each failure in one line', () =>
     checkLibraryLogins(setup, secure, ensemble.connectString));
+
+  it("takes what the program omits from the commands' variables", async (t) => {
+    const dir = tempDir();
+    const write = (name: string, text: unknown): string => {
+      fs.writeFileSync(path.join(dir, name), `${text}\n`, { mode: 0o600 });
+      return path.join(dir, name);
+    };
+    const { ca, cert, key } = setup.tls;
+    const variables = {
+      PICKET_SERVER: secure,
+      PICKET_CA_FILE: write('ca', ca),
+      PICKET_CERT_FILE: write('cert', cert === key ? cert : `${key}\n${cert}`),
+      PICKET_SASL_FILE: write('sasl', `${BOB.user}:${BOB.password}`),
+      PICKET_LOGIN_FILE: write('login', 'eve:x'),
+    };
+    t.after(() => {
+      for (const name of Object.keys(variables)) delete process.env[name];
+    });
+    const schemes = async (changes: object, servers?: string, options?: ConnectOptions) => {
+      Object.assign(process.env, variables, changes);
+      await using client = await connect(servers, options);
+      return (await client.whoAmI())
+        .map(({ scheme }) => scheme)
+        .sort()
+        .join();
+    };
+    assert.equal(await schemes({}), 'digest,ip,sasl,x509');
+    assert.equal(
+      await schemes({ PICKET_SERVER: '', PICKET_LOGIN_FILE: '' }, secure),
+      'ip,sasl,x509',
+    );
+    assert.equal(await schemes({}, undefined, { sasl: BOB }), 'ip,sasl,x509');
+    // These are other servers than the variable names.
+    await assert.rejects(schemes({}, ensemble.connectString), /requires a login/);
+    for (const [changes, message] of [
+      [{ PICKET_SASL_FILE: 'bob:hunter2' }, /PICKET_SASL_FILE: no such file; give a file, not/],
+      [{ PICKET_CA_FILE: variables.PICKET_SASL_FILE }, /PICKET_CA_FILE: .* no PEM certificate/],
+      [{ PICKET_CERT_FILE: variables.PICKET_CA_FILE }, /PICKET_CERT_FILE must have .* key/],
+      [{ PICKET_SERVER: 'a:b:c' }, /PICKET_SERVER must be/],
+    ] as const)
+      await assert.rejects(schemes(changes), { code: 'BadArguments', message });
+  });
 
   it('logs in again before it restores watches and sends waiting requests', async (t) => {
     let connections = 0;

@@ -5,7 +5,7 @@
  */
 
 import type { UserLogin } from '../../../common/formats/digest-md5.ts';
-import { writeRefusal } from '../../../common/jute/refusal.ts';
+import { type Refusal, writeRefusal } from '../../../common/jute/refusal.ts';
 import { writeHeaderReply, writeSaslReply } from '../../../common/jute/replies.ts';
 import type { JuteWriter } from '../../../common/jute/writer.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
@@ -52,17 +52,24 @@ export class ClientLogin {
     this.isAdmitted = this.mayBeAdmitted;
   }
 
+  /** Undefined unless a closed ensemble has yet to admit the connection. */
+  get refusal(): Refusal | undefined {
+    const { isClosed, requiresLogin } = this.host.access;
+    if (this.isAdmitted || !isClosed) return undefined;
+    const hasLogin = this.ids.some(({ scheme }) => scheme === 'digest');
+    return { address: this.address, requiresLogin, hasLogin };
+  }
+
   /** Answers a request of a connection that is not admitted. */
   refuse(xid: number, opCode: number, hasSession: boolean): void {
-    const { connection, host, address } = this;
-    const { isClosed, requiresLogin } = host.access;
-    if (isClosed && !hasSession && (opCode === OpCode.ping || opCode === OpCode.closeSession)) {
+    const { connection, refusal } = this;
+    if (refusal && !hasSession && (opCode === OpCode.ping || opCode === OpCode.closeSession)) {
       this.reply(xid, ErrorCode.ok);
       if (opCode === OpCode.closeSession) this.reject();
       return;
     }
     this.recordRefusal();
-    if (!isClosed) {
+    if (refusal === undefined) {
       this.reply(xid, ErrorCode.sessionClosedRequireSaslAuth);
       return this.reject();
     }
@@ -70,7 +77,7 @@ export class ClientLogin {
     // as when its board has a new address.
     if (hasSession) return this.revoke('it is not admitted');
     // It stays connected, because it may still log in.
-    connection.write((writer) => writeRefusal(writer, xid, { address, requiresLogin }));
+    connection.write((writer) => writeRefusal(writer, xid, refusal));
   }
 
   recordRefusal(): void {

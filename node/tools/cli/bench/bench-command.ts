@@ -3,6 +3,7 @@
  * latency. It works under a dedicated znode, which it removes on exit, including after Ctrl-C.
  */
 
+import { RefusedError } from '../../../client/session/client-error.ts';
 import { formatHostPort } from '../../../client/session/connect-string.ts';
 import type { Endpoint } from '../../../client/session/transport.ts';
 import { systemTimers } from '../../../common/system/system-clock.ts';
@@ -59,7 +60,8 @@ export function runBench(names: readonly string[], options: BenchOptions): Promi
     try {
       return await measureAll(workloads, target, options, controller.signal);
     } catch (error) {
-      throw new CommandError(errorMessage(error), ExitCode.unexpected);
+      const exitCode = error instanceof RefusedError ? ExitCode.denied : ExitCode.unexpected;
+      throw new CommandError(errorMessage(error), exitCode);
     } finally {
       for (const signal of SIGNALS) process.off(signal, stop);
     }
@@ -74,10 +76,13 @@ async function measureAll(
 ): Promise<number> {
   // Skip servers that accept no session: load on them would only measure timeouts.
   const reasons = await Promise.all(hosts.map(probeServer));
+  const refusal = reasons.find((it) => it instanceof RefusedError);
+  if (refusal !== undefined && !reasons.includes(null)) throw refusal;
   const servers = hosts.filter((host, index) => {
-    const [name, reason] = [formatHostPort(host), reasons[index] ?? null];
-    if (reason !== null) notify('bench', `skipping ${name}: ${reason.replace(`${name}: `, '')}`);
-    return reason === null;
+    const [name, reason] = [formatHostPort(host), reasons[index]?.message];
+    if (reason !== undefined)
+      notify('bench', `skipping ${name}: ${reason.replace(`${name}: `, '')}`);
+    return reason === undefined;
   });
   if (servers.length === 0) throw new Error(`no server of ${server} accepts a session`);
   // Without TLS and logins, the load generator uses sockets of its own, which cost less CPU time.
@@ -170,9 +175,10 @@ function showProgress(text: string): void {
 }
 
 /** Resolves to null if the server accepts a session, otherwise to the reason. */
-function probeServer(host: Endpoint): Promise<string | null> {
+function probeServer(host: Endpoint): Promise<Error | null> {
   return new Promise((resolve) => {
-    const fail = (error: Error): void => resolve(queryRefusalReason(host, error));
+    const fail = (error: Error): void =>
+      resolve(error instanceof RefusedError ? error : queryRefusalReason(host, error).then(Error));
     const session = new LoadSession(host, {
       ready: () => session.close().then(() => resolve(null), fail),
       replies: () => undefined,

@@ -17,7 +17,7 @@ export class BenchTree {
 
   /** Rejects if no server responds or the root znode cannot be created. */
   static async create(connectString: string, dial?: Dial): Promise<BenchTree> {
-    const client = new ZooKeeperClient({ connectString, dial });
+    const client = new ZooKeeperClient({ connectString, dial, awaitsAdmission: true });
     const { chroot } = parseConnectString(connectString);
     try {
       await client.connect();

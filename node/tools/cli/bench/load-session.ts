@@ -4,7 +4,8 @@
  * together are reported together.
  */
 
-import { errorName } from '../../../client/session/client-error.ts';
+import { errorName, RefusedError } from '../../../client/session/client-error.ts';
+import { formatHostPort } from '../../../client/session/connect-string.ts';
 import type { Endpoint } from '../../../client/session/transport.ts';
 import {
   decodeConnectResponse,
@@ -12,6 +13,8 @@ import {
   PASSWORD_BYTES,
 } from '../../../common/jute/connect.ts';
 import { FrameParser } from '../../../common/jute/frame-parser.ts';
+import { JuteReader } from '../../../common/jute/reader.ts';
+import { readRefusal } from '../../../common/jute/refusal.ts';
 import { encodeRequestFrame } from '../../../common/jute/requests.ts';
 import { JuteWriter } from '../../../common/jute/writer.ts';
 import { Xid } from '../../../common/jute/xids.ts';
@@ -55,6 +58,7 @@ const CLOSE = requestFrame({ type: OpCode.closeSession });
 const SYNC = requestFrame({ type: OpCode.sync, path: '/' });
 
 export class LoadSession {
+  private readonly server: string;
   private readonly socket: LoadSocket;
   private readonly events: LoadSessionEvents;
   /** Reassembles frames that span chunks, except replies with a complete header. */
@@ -72,6 +76,7 @@ export class LoadSession {
   private readonly pingTimer: NodeJS.Timeout;
 
   constructor(server: Endpoint, events: LoadSessionEvents) {
+    this.server = formatHostPort(server);
     this.events = events;
     this.socket = new LoadSocket(server, {
       connected: () => this.sendConnectRequest(),
@@ -173,6 +178,10 @@ export class LoadSession {
     }
     const xid = bytes.readInt32BE(start);
     const err = bytes.readInt32BE(start + ERR_OFFSET);
+    if (err === ErrorCode.noAuth && this.state === 'syncing') {
+      const refusal = readRefusal(new JuteReader(bytes.subarray(start + HEADER_BYTES, end)));
+      if (refusal !== undefined) throw new RefusedError(this.server, refusal);
+    }
     if (xid >= 0) this.onReply(xid, err);
     else if (xid === Xid.notification) {
       this.reportBatch();

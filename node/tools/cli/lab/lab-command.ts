@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
+import { RefusedError } from '../../../client/session/client-error.ts';
 import { parseConnectString } from '../../../client/session/connect-string.ts';
 import { printableLines } from '../../../core/printable.ts';
 import { errorCode } from '../../../core/system-error.ts';
@@ -203,6 +204,7 @@ function progressStream({ json }: LabRunOptions): NodeJS.WriteStream {
 
 function runWithErrorReporting(command: () => number | Promise<number>): Promise<number> {
   return runCommand('lab', command, (error) => {
+    if (error instanceof RefusedError) return new CommandError(error.message, ExitCode.denied);
     const isKnown = error instanceof ScenarioError || error instanceof BoardsError;
     return isKnown ? CommandError.multiline(error.message) : undefined;
   });

@@ -4,7 +4,12 @@
  * `resync` makes the leader republish all retained state.
  */
 import process from 'node:process';
-import { LoginError, TlsError, ZooKeeperError } from '../../../client/session/client-error.ts';
+import {
+  LoginError,
+  RefusedError,
+  TlsError,
+  ZooKeeperError,
+} from '../../../client/session/client-error.ts';
 import { SecretFileError } from '../../../common/config/secret-file.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { isBridgeId } from '../../../server/mqtt/bridge-id.ts';
@@ -28,6 +33,7 @@ export function runMqtt(action: Action, file: string, options: MqttOptions): Pro
   const work = (): Promise<number> => runAction(action, file, options);
   return runCommand('mqtt', work, (error) => {
     if (error instanceof BrokerError) return new CommandError(error.message, ExitCode.unexpected);
+    if (error instanceof RefusedError) return new CommandError(error.message, ExitCode.denied);
     if (error instanceof ZooKeeperError) {
       const isLoginMissing = error.code === ErrorCode.sessionClosedRequireSaslAuth;
       const isRunning = error instanceof TlsError || error instanceof LoginError;

@@ -1,6 +1,6 @@
 /** Shell command errors, and zkCli's messages for server errors. */
 
-import { hasCode, ZooKeeperError } from '../../../client/session/client-error.ts';
+import { hasCode, RefusedError, ZooKeeperError } from '../../../client/session/client-error.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import { messageWithLoginHint } from '../../management/connection/login-hint.ts';
@@ -58,7 +58,8 @@ export function errorText(error: unknown): string {
   if (hasCode(error, ErrorCode.badArguments) && error.cause instanceof Error) {
     return error.cause.message;
   }
-  if (!(error instanceof ZooKeeperError)) return errorMessage(error);
+  if (!(error instanceof ZooKeeperError) || error instanceof RefusedError)
+    return errorMessage(error);
   const text = MESSAGES.get(error.code);
   if (text !== undefined) return `${text}: ${error.path ?? 'null'}`;
   return PATHLESS_MESSAGES.get(error.code) ?? messageWithLoginHint(error);

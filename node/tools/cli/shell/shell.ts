@@ -6,7 +6,12 @@
  * Commands print only through `CliOutput`. Never change text that zkCli scripts may wait for.
  */
 
-import { hasCode, LoginError, TlsError } from '../../../client/session/client-error.ts';
+import {
+  hasCode,
+  LoginError,
+  RefusedError,
+  TlsError,
+} from '../../../client/session/client-error.ts';
 import { parseConnectString } from '../../../client/session/connect-string.ts';
 import type { Dial } from '../../../client/session/transport.ts';
 import type { WatchEventType } from '../../../client/session/watch-registry.ts';
@@ -15,6 +20,7 @@ import type { SessionEvent } from '../../../client/session/zookeeper-session.ts'
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { packageVersion } from '../../management/package-files.ts';
 import { queryRefusalReason } from '../refusal-reason.ts';
+import { isCommandLike, NOT_SHOWN } from '../usage-errors.ts';
 import { CliError, EXIT_NOT_FOUND, errorText, NotConnectedError } from './cli-error.ts';
 import { type CliOutput, type Command, runCommand } from './command.ts';
 import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
@@ -246,7 +252,8 @@ export class Shell {
       this.output.err(CLI_USAGE);
       for (const line of Shell.usageLines()) this.output.err(line);
       // zkCli repeats the phrase too, and scripts may match its output.
-      throw new CliError(`Command not found: Command not found ${name}`, EXIT_NOT_FOUND);
+      const shown = isCommandLike(name) ? name : `(${NOT_SHOWN})`;
+      throw new CliError(`Command not found: Command not found ${shown}`, EXIT_NOT_FOUND);
     }
     const { client, output } = this;
     // `client` is a getter, so that argument errors are reported before "Not connected".
@@ -271,6 +278,8 @@ export class Shell {
       dial: this.options.dial,
       sessionTimeoutMs: this.options.timeoutMs,
       canBeReadOnly: this.options.readOnly,
+      // In a shell, `addauth` may follow.
+      awaitsAdmission: this.options.command.length > 0,
       // The shell repeats no request.
       earlyFailover: { mayDropRequests: () => !client.isBusy },
       onState: (event) => {
@@ -300,6 +309,7 @@ export class Shell {
     if (this.isSilent || address === undefined || this.pendingProbes.has(server)) return;
     // In single-command mode, the command itself reports that TLS has failed with every server.
     if (this.client.failure instanceof TlsError && this.options.command.length > 0) return;
+    if (failure instanceof RefusedError) return;
     this.pendingProbes.add(server);
     const endpoint = { ...address, dial: this.options.dial };
     const reason = await queryRefusalReason(endpoint, failure, this.abortController.signal);

@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Logins, UserPassword } from '../../../client/session/login.ts';
+import { parseLoginFile } from '../../../client/session/variables.ts';
 import { JaasError, readJaasFile } from '../../../common/config/jaas.ts';
-import { readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { accessErrorCode } from '../../../storage/log/denied-access.ts';
 import { CommandError } from '../command/command-error.ts';
@@ -54,20 +54,9 @@ export function readLoginFile(
   file: string,
   warn: (message: string) => void,
 ): UserPassword {
-  try {
-    const kind = { key: flag, description: 'login as user:password', bytesMin: 1 };
-    const { text, warning } = readSecret(file, kind);
-    if (warning !== undefined) warn(`${file} ${warning}`);
-    const [, user, password] = /^([^:]+):(.*)$/s.exec(text) ?? [];
-    if (user !== undefined && password !== undefined) return { user, password };
-    throw new CommandError(`${flag}: the first line of ${file} must be user:password`);
-  } catch (error) {
-    if (!(error instanceof SecretFileError)) throw error;
-    const looksLikeLogin = error.code === 'ENOENT' && /^[^/\\]+:(?!\\)/.test(file);
-    throw new CommandError(
-      looksLikeLogin ? `${flag}: no such file; give a file, not the login itself` : error.message,
-    );
-  }
+  const login = parseLoginFile(flag, file, warn);
+  if (typeof login === 'string') throw new CommandError(login);
+  return login;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The options that every command uses to reach an ensemble: its address, TLS and logins. */
 import { type Command, Option } from 'commander';
+import { VARIABLES } from '../../../client/session/variables.ts';
 import { SERVER_DEFAULT } from './default-server.ts';
 
 export interface ConnectionOptions {
@@ -25,10 +26,10 @@ const OPTIONS: ReadonlyArray<readonly [OptionGroup, string, string, string?]> = 
   ['board', '--config <file>', "connect as this board's server does, given its zoo.cfg"],
   ['tls', '--client-config <file>', "ZooKeeper's client properties", 'PICKET_CLIENT_CONFIG'],
   ['tls', '--tls', 'use TLS; implied by --ca-file and --cert-file'],
-  ['tls', '--ca-file <file>', "CAs that sign the servers' certificates", 'PICKET_CA_FILE'],
-  ['tls', '--cert-file <file>', "this client's key and certificate", 'PICKET_CERT_FILE'],
-  ['login', '--sasl-file <file>', 'SASL login: a file with user:password', 'PICKET_SASL_FILE'],
-  ['login', '--login-file <file>', 'digest login: a file with user:password', 'PICKET_LOGIN_FILE'],
+  ['tls', '--ca-file <file>', "CAs that sign the servers' certificates", VARIABLES.caFile],
+  ['tls', '--cert-file <file>', "this client's key and certificate", VARIABLES.certFile],
+  ['login', '--sasl-file <file>', 'SASL login: a file with user:password', VARIABLES.saslFile],
+  ['login', '--login-file <file>', 'digest login: a file with user:password', VARIABLES.loginFile],
 ];
 
 export function connectionOptions(groups: readonly OptionGroup[]): Option[] {

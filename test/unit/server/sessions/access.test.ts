@@ -84,7 +84,7 @@ test('a stranger gets NoAuth with its address, and causes no write', () => {
   const client = open(bench, LAPTOP, 'anyone:anything');
   for (const request of [READ, WRITE]) {
     client.send(1, request);
-    const refusal = { address: LAPTOP, requiresLogin: false };
+    const refusal = { address: LAPTOP, requiresLogin: false, hasLogin: true };
     assert.deepEqual(nextReply(client), { err: ErrorCode.noAuth, refusal });
   }
   client.send(Xid.ping, { type: OpCode.ping });
@@ -241,7 +241,11 @@ test('with required logins, no address is enough', () => {
   store(bench, { ...bob('secret'), allowed: [LAPTOP] });
   const client = open(bench, '127.0.0.1');
   client.send(1, READ);
-  assert.deepEqual(nextReply(client).refusal, { address: '127.0.0.1', requiresLogin: true });
+  assert.deepEqual(nextReply(client).refusal, {
+    address: '127.0.0.1',
+    requiresLogin: true,
+    hasLogin: false,
+  });
   assert.equal(isAdmitted(bench, LAPTOP, 'bob:wrong'), false);
   assert.equal(bench.clients.access.refusals.list()[0]?.user, 'bob');
   assert.deepEqual(bench.forwarded, []);

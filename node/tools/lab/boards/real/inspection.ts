@@ -4,7 +4,12 @@
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, LoginError, TlsError } from '../../../../client/session/client-error.ts';
+import {
+  hasCode,
+  LoginError,
+  RefusedError,
+  TlsError,
+} from '../../../../client/session/client-error.ts';
 import { formatHostPort } from '../../../../client/session/connect-string.ts';
 import { sendFourLetterWord } from '../../../../client/session/four-letter-word.ts';
 import { parseSrvr } from '../../../../client/session/srvr-response.ts';
@@ -95,7 +100,7 @@ async function checkTree(board: ListedBoard, options: RealOptions): Promise<void
     : 'the lab runs only on an ensemble without application data, except for ' +
       'pull-any-plug with --allow-data';
   const paths = await listUsedPaths(board, options).catch((error: Error) => {
-    if (error instanceof BoardsError) throw error;
+    if (error instanceof BoardsError || error instanceof RefusedError) throw error;
     if (error instanceof LoginError) throw new BoardsError(error.message);
     if (hasCode(error, ErrorCode.sessionClosedRequireSaslAuth)) {
       const options = 'SASL (--sasl-file) or a certificate (--cert-file)';
