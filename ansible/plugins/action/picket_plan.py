@@ -9,7 +9,7 @@ from ansible.utils.display import Display
 
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places
-from ..plugin_utils import brokers, guards, reconfig_settings, self_care, variables
+from ..plugin_utils import access_plan, brokers, guards, reconfig_settings, self_care, variables
 from ..plugin_utils.cluster import Cluster
 from ..plugin_utils.inventory import HOST_NAME, boards_of, one_line, switch_of
 from ..plugin_utils.mqtt_settings import DEFAULTS, DISCOVERY_PREFIX, TOPIC, settings_of
@@ -119,6 +119,8 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         refuse_or_warn(brokers.unknown_host(broker_hosts, mqtt['url'], cluster), args['goal'])
     if boolean(args['has_mqtt_password']):
         mqtt.update(username=text('mqtt_username'), passwordFile=places.MQTT_PASSWORD)
+    has_open_broker = not text('mqtt_url') and any(
+        boolean(it.get('picket_mqtt_anonymous'), strict=False) for it in broker_hosts.values())
     return Wish(
         goal=args['goal'],
         name=text('name'),
@@ -137,6 +139,7 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         protection=wanted_of(text, path('certificates') or '.'),
         reconfig=reconfig_settings.Wanted(dynamic, boolean(args['has_super_login'])),
         care=self_care.wanted_of(text),
+        access=access_plan.Wanted(text('access'), boolean(args['has_lists']), has_open_broker),
     )
 
 

@@ -154,6 +154,13 @@ def damage_in(brds: str) -> dict[str, object]:
         return {'data_problem': '', 'would_return': True}
 
 
+def is_closed_in(brds: str) -> bool:
+    try:
+        return json.loads(brds)['access'] == 'closed'
+    except (ValueError, KeyError, TypeError):
+        return False
+
+
 def _with_role(server, is_observer):
     if is_observer is None:
         return server

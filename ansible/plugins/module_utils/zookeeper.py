@@ -5,6 +5,7 @@ A read that loses its connection is repeated. A write is not, for it may have ha
 ConnectionLost. The next request goes on in the same session, so that the servers refuse what is
 still under way from the old connection, and a sync comes first: what is read then is decisive.
 """
+import ipaddress
 import socket
 import struct
 import time
@@ -33,6 +34,8 @@ NO_NODE, NO_AUTH, BAD_VERSION, NODE_EXISTS, NOT_EMPTY = -101, -102, -103, -110, 
 SESSION_EXPIRED, SESSION_MOVED, AUTH_FAILED, AUTH_REQUIRED = -112, -118, -115, -124
 # In a multi, for every operation behind the one that failed.
 NOT_TRIED = -2
+# As in node/common/jute/refusal.ts.
+REFUSAL_MARKER = 0x636c7364
 
 REFUSALS = {
     -1: 'the server is out of space or had an internal error: see its log',
@@ -283,6 +286,8 @@ class Client:
         self._zxid = max(self._zxid, zxid)
         if code in (SESSION_EXPIRED, SESSION_MOVED):
             raise Malformed('reported that the session has expired or moved')
+        if code == NO_AUTH:
+            _explain_refusal(reply)
         if code != 0:
             raise Refused(code)
         return reply
@@ -327,3 +332,18 @@ def _silence(error, tls):
         return ('closed the connection immediately: it has no leader yet, or has too many clients, '
                 f'or {cause}')
     return str(error)
+
+
+def _explain_refusal(reply: Reader) -> None:
+    """Raises if a closed ensemble has not admitted the connection. An ACL's NoAuth has no body."""
+    try:
+        if reply.int32() != REFUSAL_MARKER:
+            return
+        address = ipaddress.ip_address(reply.string().partition('%')[0])
+        requires_login = reply.boolean()
+    except (Malformed, ValueError):
+        return
+    if requires_login:
+        raise Refused(AUTH_REQUIRED)
+    raise ZooKeeperError(f'the ensemble is closed to {address}: set auth to one of its users, or '
+                         f'run on any board: sudo picket allow {address}')

@@ -16,12 +16,12 @@ PAGES = ('off', 'local', 'read', 'write')
 DOMAINS = {'picket_site': 'site', 'picket_rack': 'rack', 'picket_supply': 'power',
            'picket_switch': 'switch'}
 REPAIR, VOTERS, ELIGIBLE = 'picket.repair', 'picket.voters', 'picket.voters.eligible'
-HOST_AGENT = 'picket.host.agent'
+HOST_AGENT, ACCESS = 'picket.host.agent', 'picket.access'
 # Keys that picket_settings must not have, and what to use instead.
 _REPLACED = {'picket.cluster.tls': 'picket.cluster.secure',
              'picket.cluster.secondKeyFile': 'picket.cluster.secure',
              REPAIR: 'picket_repair', VOTERS: 'picket_voters', ELIGIBLE: 'picket_role',
-             HOST_AGENT: 'picket_host_agent'}
+             HOST_AGENT: 'picket_host_agent', ACCESS: 'picket_access'}
 HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
 _LOCALHOST = re.compile(r'(.*\.)?(localhost[46]?|ip6-localhost|ip6-loopback)(\..*)?', re.I)
 _WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')

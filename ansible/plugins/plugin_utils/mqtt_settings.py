@@ -15,6 +15,7 @@ DISCOVERY_PREFIX = 'picket.mqtt.homeAssistantPrefix'
 WRITABLE = 'picket.mqtt.writable'
 LOGIN_FILE = 'picket.mqtt.loginFile'
 CATCH_UP = 'picket.mqtt.catchUp'
+PUBLIC = 'picket.mqtt.public'
 DEFAULTS = {TOPIC: mqtt_topic.DEFAULT_TOPIC, DISCOVERY_PREFIX: mqtt_topic.DEFAULT_DISCOVERY_PREFIX}
 
 
@@ -72,6 +73,7 @@ KEYS: Mapping[str, tuple[str, Callable[[str], str]]] = {
     'picket_mqtt_topic': (TOPIC, _prefix),
     'picket_mqtt_include': ('picket.mqtt.include', _subtrees),
     'picket_mqtt_exclude': ('picket.mqtt.exclude', _subtrees),
+    'picket_mqtt_public': (PUBLIC, _flag),
     'picket_mqtt_values': ('picket.mqtt.values', _flag),
     'picket_mqtt_locks': ('picket.mqtt.locks', _flag),
     'picket_mqtt_replay_bytes': ('picket.mqtt.replayBytesMax', _number(65536, 256 * 1024 * 1024)),

@@ -8,6 +8,7 @@ from typing import Container, Optional
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places, room
 from . import (
+    access_plan,
     archive,
     board_plan,
     brokers,
@@ -70,6 +71,7 @@ class Wish:
     protection: Wanted = Wanted()
     reconfig: reconfig_settings.Wanted = reconfig_settings.Wanted()
     care: self_care.Wanted = self_care.Wanted()
+    access: access_plan.Wanted = access_plan.Wanted()
 
 
 def plan_of(cluster: Cluster, wish: Wish) -> dict:
@@ -92,6 +94,7 @@ def plan_of(cluster: Cluster, wish: Wish) -> dict:
         reconfig_settings.add_to(plan, cluster, wanted, restarts_for_members)
         care.add_to(plan, wish.protection.stage)
         brokers.add_to(plan, cluster, wish.has_broker_failover)
+        access_plan.add_to(plan, cluster, wish.access, wish.goal)
         _add_shared_files(plan, cluster)
     return plan
 
@@ -110,6 +113,8 @@ def _unprotected_plan(cluster: Cluster, wish: Wish) -> dict:
     guards.supported_releases(cluster, wish.goal)
     for guard in GUARDS[wish.goal]:
         guard(cluster)
+    if wish.goal == 'give_back':
+        access_plan.refuse_rollback(cluster, 'ZooKeeper')
     if wish.goal == 'reset':
         return _reset(cluster, wish)
     if wish.goal not in ('backup', 'restore'):

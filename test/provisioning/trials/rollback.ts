@@ -3,6 +3,7 @@
  * previous one.
  */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import { after, before, test } from 'node:test';
 import { packageVersion } from '../../../node/tools/management/package-files.ts';
 import { LAST_RELEASE } from '../../helpers/apache/released.ts';
@@ -63,4 +64,30 @@ test('upgrades with a comment in Latin-1 and rolls back, under load', async (t) 
     assert.deepEqual(load.unexpectedDisconnects, []);
   });
   t.diagnostic(summary);
+});
+
+test('refuses to roll back a closed ensemble, or one with users, until site undoes that', async () => {
+  const back = ['-e', `picket_version=${LAST_RELEASE.version}`];
+  const refusal = /closed or has users.*picket_access=open and picket_users=\{\}/;
+  await install('upgrade', packageVersion());
+  await Load.runWith(site, async () => {
+    await site.play('site', '-e', '{"picket_access": "closed", "picket_users": {"app": "word"}}');
+    assert.deepEqual(site.takenDown, []);
+  });
+  await site.assertRefused(refusal, 'upgrade', ...back);
+
+  const packages = `${site.rig.dir}/packages`;
+  const name = fs.readdirSync(packages).find((it) => it.includes(`_${LAST_RELEASE.version}_`));
+  await third.put(`${packages}/${name}`, '/srv/old.deb');
+  const pid = await third.sh('systemctl show -p MainPID picket');
+  assert.match(await third.sh('dpkg --force-confold -i /srv/old.deb'), /first open the ensemble/);
+  await assert.rejects(third.sh('picket restart'), /picket\.recovery exists/);
+  assert.equal(await third.sh('systemctl show -p MainPID picket'), pid);
+  await assert.rejects(third.sh('systemctl restart picket'));
+  await install('upgrade', packageVersion());
+
+  await site.play('site', '-e', 'picket_access=open');
+  await site.assertRefused(refusal, 'upgrade', ...back);
+  await site.play('site', '-e', 'picket_users={}');
+  await install('upgrade', LAST_RELEASE.version);
 });

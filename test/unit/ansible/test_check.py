@@ -36,7 +36,7 @@ def check(findings: list, is_running: bool = False) -> list:
 
     plan = SimpleNamespace(data=SimpleNamespace(directories=[]), text='dataDir=/d\n', sid=1,
                            secrets={}, package=None, board=SimpleNamespace(running=is_running),
-                           check_storage=lambda program: [])
+                           check_storage=lambda program: [], checks_broker=False)
     with mock.patch.object(system, 'attempt', attempt):
         return installation.Installation.check(plan, HOSTS)
 

@@ -250,6 +250,7 @@ class Protection(unittest.TestCase):
             for found in self.found.values():
                 former = {**found['settings'], 'extendedTypesEnabled': 'true'}
                 found.update(APACHE, stage='replaced', former_settings=former)
+                del found['settings']['picket.access']
 
         for message, variables in {
             'stage require. Run picket.cluster.secure -e picket_cluster_tls=off first': {},

@@ -8,7 +8,7 @@ from typing import Optional
 
 from .. import zoo_cfg
 from ..addresses import DEFAULT_PORT, Deadline, Unreachable, resolve
-from ..ensemble import damage_in
+from ..ensemble import damage_in, is_closed_in
 from ..four_letter import ask, fields_of
 from ..setup import backup_timer, failover_files
 from . import (
@@ -75,7 +75,8 @@ class Board:
     def has_znodes(self) -> bool:
         answer = self.ask() or {}
         znodes = int(answer.get('Node count', 0)) - EMPTY_ZNODES
-        # A board without a registry has the entries of the other boards' registries, too.
+        # A board without a registry has the entries of the other boards' registries, too. The
+        # count also includes the znodes that say who may connect.
         if znodes > 0 and answer.get('Mode') in SERVING:
             host, port, tls = credentials.own_server(self.settings, self.data.sid)
             return not own_entries.are_all((host, port), znodes, tls)
@@ -90,6 +91,7 @@ class Board:
         has_earlier_life = self.data.has_journal and not self.text.startswith(NEW_CONFIG)
         in_force = self._in_force()
         addresses = _own_addresses()
+        brds = '' if self.is_foreign else self._send('brds')
         return {
             'architecture': system.run('dpkg', '--print-architecture').strip(),
             'version': self.version,
@@ -109,7 +111,9 @@ class Board:
             'has_served': (self.is_foreign or self.data.remembers_voters or has_earlier_life
                            or self.data.is_repairing),
             'is_repairing': self.data.is_repairing,
-            **damage_in('' if self.is_foreign else self._send('brds')),
+            **damage_in(brds),
+            'is_closed': is_closed_in(brds),
+            'blocks_rollback': self.data.blocks_rollback,
             'remembers_voters': self.data.remembers_voters,
             **credentials.report(key_file, self.settings.get(credentials.SECOND_KEY_FILE)),
             'is_running': bool(self.running),

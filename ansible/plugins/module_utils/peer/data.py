@@ -47,6 +47,11 @@ class Data:
         return Path(self.data_dir, 'snapshots', 'repair').exists()
 
     @property
+    def blocks_rollback(self) -> bool:
+        """As in node/storage/log/recovery-file.ts."""
+        return (durable.read_text(f'{self.data_dir}/picket.recovery') or '').startswith('#')
+
+    @property
     def sid(self) -> Optional[int]:
         myid = Path(self.data_dir, 'myid')
         try:

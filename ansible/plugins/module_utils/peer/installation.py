@@ -37,6 +37,8 @@ class Installation:
                          if board.settings.get(key) != settings.get(key)]
         self.follows_members = plan.get('follows_members', False)
         self.can_roll_back = plan.get('can_roll_back', False)
+        self.checks_broker = plan.get('checks_broker', False)
+        self.is_closed = plan.get('is_closed', False)
         self.bootstraps = plan.get('bootstraps', False)
         self.data = Data.of(zoo_cfg.settings_of(self.text))
         self.secrets = {path: credentials.key_text(keys[key['mark']], key['version'])
@@ -83,6 +85,10 @@ class Installation:
         unpacked = f'{places.TRANSIT}/unpacked'
         with tempfile.TemporaryDirectory(dir='/dev/shm') as trial:
             text = zoo_cfg.with_values(self.text, {'dataDir': trial, 'dataLogDir': None})
+            if self.checks_broker and self.is_closed:
+                # The ensemble may be closed by its tree, which the check does not see.
+                text = zoo_cfg.with_values(text, {'picket.access': 'closed'})
+            options = ['--json', '--broker'] if self.checks_broker else ['--json']
             Path(trial, 'myid').write_text(f'{self.sid}\n')
             for path, secret in self.secrets.items():
                 stand_in = f'{trial}/{os.path.basename(path)}'
@@ -92,7 +98,7 @@ class Installation:
             try:
                 program = package.unpack(self.package, unpacked) if self.package else places.PROGRAM
                 storage = self.check_storage(program)
-                done = system.attempt(program, 'check', '--json', f'{trial}/zoo.cfg')
+                done = system.attempt(program, 'check', *options, f'{trial}/zoo.cfg')
             finally:
                 if self.package:
                     durable.remove(unpacked)

@@ -17,7 +17,7 @@ picket_mqtt_writers: {}
 # Logins for Tasmota and Shelly plugs, as {TOPIC: PASSWORD}. Each may use only its own topics.
 picket_mqtt_plugs: {}
 
-# Whether clients may subscribe without a password.
+# Whether clients may subscribe without a password. A closed ensemble then needs picket_mqtt_public.
 picket_mqtt_anonymous: false
 
 # Whether the broker saves retained messages and sessions to disk. Picket does not need this: the

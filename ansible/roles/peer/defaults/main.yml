@@ -12,6 +12,13 @@ picket_domain: home.arpa
 picket_packages: "{{ inventory_dir }}/packages"
 picket_version: ""
 
+# Who may connect: closed or open. By default, a new ensemble is closed, and an existing one keeps
+# its mode. A closed one admits its boards, the control node, and the addresses and users below.
+picket_access: ""
+# Each variable, once it is set, replaces the ensemble's whole list.
+# picket_allowed: [192.168.1.20, 192.168.2.0/24]
+# picket_users: {NAME: PASSWORD}
+
 # The URL of an MQTT broker to use instead of the one in the group picket_broker.
 picket_mqtt_url: ""
 # The servers' login at the broker.
@@ -21,6 +28,7 @@ picket_mqtt_url: ""
 # picket_mqtt_topic: picket
 # picket_mqtt_include: [/home]
 # picket_mqtt_exclude: [/home/private]
+# picket_mqtt_public: true
 # picket_mqtt_values: true
 # picket_mqtt_locks: true
 # picket_mqtt_catch_up: true

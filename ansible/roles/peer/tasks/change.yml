@@ -33,7 +33,8 @@
       {{ ['/usr/lib/picket/bin/picket', 'members'] + peer_plan.change.arguments
          + ['--force', '--wait', [picket_timeout | int, 3600] | min ~ 's',
             '--server', peer_plan.servers.values() | join(','),
-            '--config', '/etc/picket/zoo.cfg', '--login-file', '/etc/picket/super-login'] }}
+            '--config', '/etc/picket/zoo.cfg']
+         + (['--login-file', '/etc/picket/super-login'] if peer_plan.change.needs_login else []) }}
   changed_when: true
-  delegate_to: "{{ peer_plan.asker }}"
+  delegate_to: "{{ peer_plan.change.runner }}"
   run_once: true

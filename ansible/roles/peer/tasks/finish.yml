@@ -16,6 +16,22 @@
   when: not ansible_check_mode
   run_once: true
 
+# The module hides the passwords, and keeps its errors readable, which no_log here would not.
+- name: Set who may connect
+  picket.cluster.picket_access:
+    mode: "{{ peer_plan.access.mode }}"
+    allowed: "{{ picket_allowed | default(omit) }}"
+    users: "{{ picket_users | default(omit) }}"
+    is_closed: "{{ peer_plan.access.is_closed }}"
+    server: "{{ peer_plan.addresses[peer_plan.asker] }}"
+    boards: "{{ peer_plan.addresses.values() | list }}"
+  delegate_to: "{{ peer_plan.asker }}"
+  when:
+    - peer_plan.access is defined
+    - peer_plan.access.is_closed or peer_plan.access.mode or picket_allowed is defined or picket_users is defined
+    - not ansible_check_mode or hostvars[peer_plan.asker].peer_found.board.mode is truthy
+  run_once: true
+
 - name: Show the ensemble status
   ansible.builtin.debug:
     msg: "{{ peer_ensemble.why }} Clients connect to {{ peer_plan.servers.values() | join(',') }}"

@@ -37,6 +37,8 @@
     daily_backups: "{{ picket_daily_backups }}"
     repair: "{{ picket_repair }}"
     voters: "{{ picket_voters }}"
+    access: "{{ picket_access }}"
+    has_lists: "{{ picket_allowed is defined or picket_users is defined }}"
     cluster_tls: "{{ picket_cluster_tls }}"
     key_version: "{{ picket_key_version }}"
     client_tls: "{{ picket_client_tls }}"
