@@ -1,5 +1,6 @@
 # Three Picket servers and an MQTT broker on one machine: see docs/start/containers.md.
-# The ports are published on loopback only, because nothing here requires a login.
+# Keep the ports on loopback. The ensemble admits this file's network, including its gateway, from
+# which some engines let all connections to a published port appear.
 
 x-server: &server
   image: localhost/picket
@@ -20,6 +21,8 @@ x-ensemble: &ensemble
     server.1=picket1:2888:3888;2181
     server.2=picket2:2888:3888;2181
     server.3=picket3:2888:3888;2181
+  PICKET_ALLOW: subnet
+  # The broker has no password, so picket.mqtt.public confirms that all who reach it may read.
   # The limits suit about 256 MiB for each server. Unlike mem_limit, they do not need the memory
   # cgroup, which Raspberry Pi OS turns off.
   ZOO_CFG_EXTRA: >-
@@ -27,6 +30,7 @@ x-ensemble: &ensemble
     picket.watches.bytesMax=25165824
     picket.page=read
     picket.mqtt.url=mqtt://broker:1883
+    picket.mqtt.public=true
     metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
 
 services:

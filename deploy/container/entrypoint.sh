@@ -5,7 +5,7 @@ set -euf
 # The kernel discards a signal to process 1 unless it has a handler.
 trap 'exit 143' TERM INT
 # An env file that was saved on Windows may leave carriage returns in the values.
-for name in "${!ZOO@}"; do export "$name=${!name//$'\r'/}"; done
+for name in "${!ZOO@}" "${!PICKET_A@}"; do export "$name=${!name//$'\r'/}"; done
 
 RUN_DIR=${PICKET_RUN_DIR:-/run/picket}
 BIN_DIR=${PICKET_BIN_DIR:-/usr/lib/picket/bin}
@@ -47,11 +47,13 @@ print_config() {
   echo "maxClientCnxns=${ZOO_MAX_CLIENT_CNXNS:-60}"
   echo "standaloneEnabled=${ZOO_STANDALONE_ENABLED:-true}"
   echo "admin.enableServer=${ZOO_ADMINSERVER_ENABLED:-true}"
+  [[ ${ZOO_CFG_EXTRA:-} == *picket.access=* ]] || echo "picket.access=${PICKET_ACCESS:-new}"
   # shellcheck disable=SC2086
   printf '%s\n' ${ZOO_SERVERS:-'server.1=localhost:2888:3888;2181'} \
     ${ZOO_4LW_COMMANDS_WHITELIST:+"4lw.commands.whitelist=$ZOO_4LW_COMMANDS_WHITELIST"} \
     ${ZOO_AUTOPURGE_PURGEINTERVAL:+"autopurge.purgeInterval=$ZOO_AUTOPURGE_PURGEINTERVAL"} \
     ${ZOO_AUTOPURGE_SNAPRETAINCOUNT:+"autopurge.snapRetainCount=$ZOO_AUTOPURGE_SNAPRETAINCOUNT"} \
+    ${PICKET_ALLOW:+"picket.access.founding=$PICKET_ALLOW"} \
     ${ZOO_CFG_EXTRA:-}
 }
 
@@ -84,6 +86,8 @@ warn_unless_set() { # VARIABLE [KEY]; without a key, each word of the variable i
 # Other images turn on logins and TLS with variables of their own. Values may be passwords.
 warn_of_ignored_variables() {
   local name
+  [ -z "${PICKET_ACCESS:-}" ] || warn_unless_set PICKET_ACCESS picket.access
+  [ -z "${PICKET_ALLOW:-}" ] || warn_unless_set PICKET_ALLOW picket.access.founding
   for name in "${!ZOO_@}" "${!ZOOKEEPER_@}" "${!ALLOW_ANONYMOUS_LOGIN@}"; do
     # Kubernetes sets such variables for a service named zoo or zookeeper.
     [[ $name =~ _SERVICE_(HOST|PORT)|_PORT_[0-9]+_(TCP|UDP) || ${!name} == tcp://* ]] && continue
@@ -120,6 +124,18 @@ write_myid() {
   fi
 }
 
+# A new ensemble would give its data to anyone who reaches such a broker. A server that has data is
+# never stopped for that.
+refuse_open_broker() {
+  local file=$RUN_DIR/zoo.cfg trial=$RUN_DIR/trial.cfg finding
+  grep -qxE 'picket.access=(new|closed)' "$file" && grep -q '^picket.mqtt.url=' "$file" &&
+    [ ! -e "$(picket setting "$file" dataDir)/snapshots" ] || return 0
+  sed 's/^picket.access=new$/picket.access=closed/' "$file" > "$trial"
+  finding=$(picket check --broker "$trial" 2>&1 | grep -F picket.mqtt.public=true) || true
+  rm "$trial"
+  [ -z "$finding" ] || fail 2 "$finding. For an open ensemble, set PICKET_ACCESS=open"
+}
+
 [ $# -gt 0 ] || set -- zkServer.sh start-foreground
 # Podman restarts a failed container at once, and Docker within a minute. The variable tells the
 # server which file to delete when it stops on request.
@@ -140,6 +156,7 @@ write_config
 warn_of_ignored_variables
 # A tool that is run on a new volume must not give it the default id.
 if [ -n "${ZOO_MY_ID:-}" ] || [[ $* == *zkServer.sh* ]]; then write_myid; fi
+if [[ $* == *zkServer.sh*start* ]]; then refuse_open_broker; fi
 # With tini as process 1, a server can also be stopped before it has installed its signal handlers.
 if [ $$ -eq 1 ]; then exec tini -- "$@"; fi
 exec "$@"

@@ -107,6 +107,39 @@ describe("the container's entry point", { skip }, () => {
     assert.equal(configOf(second.stdout).sid, 2);
   });
 
+  it('closes only a new ensemble, unless a variable or a mounted file decides', () => {
+    const linesFor = (env: Record<string, string>, mounted?: string) => {
+      const { write, start } = createContainer();
+      if (mounted !== undefined) write('conf/zoo.cfg', mounted);
+      const { stdout, stderr } = start(env, ['cat', 'run/zoo.cfg']);
+      return `${stdout}${stderr}`.match(/^picket.access.*|PICKET_\w+ is ignored/gm);
+    };
+    assert.deepEqual(linesFor({ PICKET_ALLOW: 'subnet,10.0.0.5\r' }), [
+      'picket.access=new',
+      'picket.access.founding=subnet,10.0.0.5',
+    ]);
+    assert.deepEqual(linesFor({ PICKET_ACCESS: 'open' }), ['picket.access=open']);
+    assert.deepEqual(linesFor({ ZOO_CFG_EXTRA: 'picket.access=open' }), ['picket.access=open']);
+    assert.deepEqual(linesFor({ PICKET_ACCESS: 'closed' }, 'dataDir=/d\n'), [
+      'PICKET_ACCESS is ignored',
+    ]);
+  });
+
+  it('refuses a broker without a login for a new ensemble, but never for one with data', () => {
+    const { dir, start } = createContainer();
+    const startWith = (extra: string, PICKET_ACCESS = '') => {
+      fs.rmSync(`${dir}/conf/zoo.cfg`, { force: true });
+      return start({ PICKET_ACCESS, ZOO_CFG_EXTRA: `picket.mqtt.url=mqtt://127.0.0.1:1 ${extra}` });
+    };
+    const { status, stderr } = startWith('');
+    assert.equal(status, 2);
+    assert.match(stderr, /has no login.*picket\.mqtt\.public=true.*PICKET_ACCESS=open/);
+    assert.equal(startWith('picket.mqtt.public=true').status, 0);
+    assert.equal(startWith('', 'open').status, 0);
+    fs.mkdirSync(`${dir}/data/snapshots`);
+    assert.equal(startWith('').status, 0);
+  });
+
   it('adds the properties of JVMFLAGS to a mounted file, and names the other flags', () => {
     const { dir, write, start } = createContainer();
     const mounted = Buffer.from('\ufeffdataDir=/d\r\nmaxCnxns=5', 'utf16le');

@@ -21,6 +21,8 @@ import { LONG_MS, Podman } from './podman.ts';
 const WAIT_MS = 240_000;
 const IMAGE = 'localhost/picket';
 const SIDS = [1, 2, 3];
+/** The address of the containers' host, on the network of `addLan`. */
+const HOST = '192.0.2.1';
 
 assert.equal(softwareMissing(['podman', 'zookeeper', 'packaging']), undefined);
 const podman = await Podman.open();
@@ -49,6 +51,12 @@ test('the Compose file forms an ensemble that survives the removal of its leader
   await subscriber.stop();
   assert.match(await get('http://127.0.0.1:7001/metrics'), /^znode_count /m);
   assert.match(await get('http://127.0.0.1:8081/'), /<title>/);
+  const read = ['picket', 'get', '/lamp', '--server'];
+  const readFrom = (network: string, server: string) =>
+    podman.run('run', '--rm', `--network=${network}`, IMAGE, ...read, server);
+  assert.equal(await readFrom('picket_default', 'picket1:2181'), 'on');
+  assert.equal(await readFrom('host', '127.0.0.1:2181'), 'on');
+  assert.match(await podman.run('exec', leader, 'picket', 'access'), /closed/i);
 
   await podman.run('rm', '--force', '--time=0', leader);
   const survivors = names.filter((name) => name !== leader);
@@ -72,6 +80,57 @@ test('the Compose file forms an ensemble that survives the removal of its leader
   }
   await podman.run('start', ...names);
   assert.equal(await podman.run('exec', await awaitLeader(names), 'picket', 'get', '/lamp'), 'off');
+});
+
+test('a published port admits neither the LAN nor the host, until picket allow does', async () => {
+  const lan = await addLan();
+  await podman.run('run', '-d', '--name=zoo', '--publish=2181:2181', IMAGE);
+  await awaitMode('zoo');
+  await podman.run('healthcheck', 'run', 'zoo');
+  const list = (network: string, host: string) =>
+    podman.run('run', '--rm', network, IMAGE, 'picket', 'ls', '/', '--server', host);
+  await assert.rejects(list(lan, HOST), /picket allow 192\.0\.2\.2\b/);
+  await assert.rejects(list('--network=host', '127.0.0.1'), /picket allow 10\.88\.0\.1\b/);
+  await podman.run('exec', 'zoo', 'picket', 'allow', '10.88.0.1');
+  await list('--network=host', '127.0.0.1');
+  await assert.rejects(list(lan, HOST), /picket allow/);
+  await podman.run('exec', 'zoo', 'picket', 'user', 'add', 'app');
+  assert.equal(await podman.run('exec', 'zoo', 'picket', 'user', 'list'), 'app');
+});
+
+test("on the host's network, a stranger's server and curl get nothing", async () => {
+  const lan = await addLan();
+  const servers = [1, 2].map((sid) => `server.${sid}=${HOST}:288${sid}:388${sid};218${sid}`);
+  const start = (sid: number, network: string, ...lines: string[]) =>
+    podman.run(
+      ...['run', '-d', `--name=zoo${sid}`, network, `--env=ZOO_MY_ID=${sid}`],
+      ...[`--env=ZOO_SERVERS=${[...servers, ...lines].join(' ')}`, IMAGE],
+    );
+  for (const sid of [1, 2]) await start(sid, '--network=host');
+  await until('a quorum', WAIT_MS, () =>
+    podman.run('exec', 'zoo1', 'picket', 'set', '/secret', 'value').then(
+      () => true,
+      () => undefined,
+    ),
+  );
+  await start(3, lan, 'server.3=192.0.2.2:2888:3888:observer;2181');
+  await awaitLog('zoo2', /192\.0\.2\.2/);
+  await assert.rejects(podman.run('exec', 'zoo3', 'zkServer.sh', 'status'));
+  const ask = (name: string, command: string) =>
+    podman.run(
+      'exec',
+      name,
+      'curl',
+      '-fs',
+      '--noproxy',
+      '*',
+      `http://${HOST}:8080/commands/${command}`,
+    );
+  for (const command of ['dump', 'cons', 'wchp']) {
+    await ask('zoo1', command);
+    await assert.rejects(ask('zoo3', command));
+  }
+  await ask('zoo3', 'ruok');
 });
 
 test('npm run release saves an image that loads and runs', async () => {
@@ -137,6 +196,7 @@ test('ZooKeeper is replaced server by server, on its own volumes', async () => {
     await awaitLeader(names);
     assert.equal(await podman.run('exec', name, 'picket', 'get', '/kept'), 'value');
   }
+  await assertOpen('old_zoo1_1');
   assert.ok(fs.readdirSync(path.join(dir, 'data1/version-2')).length > 0);
 });
 
@@ -155,6 +215,7 @@ test("a single server refuses ZooKeeper's data until it is imported", async () =
   await podman.run('run', '-d', '--name=new', ...mounts, IMAGE);
   await awaitMode('new');
   assert.equal(await podman.run('exec', 'new', 'picket', 'get', '/kept'), 'value');
+  await assertOpen('new');
 });
 
 test('with only /data mounted, it keeps its data, takes a backup and restores it', async () => {
@@ -246,6 +307,16 @@ test('the server in the arm64 image starts under emulation', async () => {
   await assertStops('arm');
 });
 
+/** Connects a machine, 192.0.2.2, to the host. Returns the option that runs a container there. */
+async function addLan(): Promise<string> {
+  const script = `[ ! -e /run/netns/lan ] || exit 0
+    ip netns add lan; ip link add lan type veth peer name eth0 netns lan
+    ip address add ${HOST}/24 dev lan; ip -n lan address add 192.0.2.2/24 dev eth0
+    ip link set lan up; ip -n lan link set eth0 up; ip -n lan link set lo up`;
+  await podman.start(['sh', '-ec', script]).awaitSuccess();
+  return '--network=ns:/run/netns/lan';
+}
+
 /** A service in the style of the official image's examples. */
 function zooService(sid: number) {
   const line = (it: number) => `server.${it}=${it === sid ? '0.0.0.0' : `zoo${it}`}:2888:3888;2181`;
@@ -309,6 +380,11 @@ function awaitLeader(names: readonly string[]): Promise<string> {
 async function awaitLog(name: string, pattern: RegExp): Promise<void> {
   const log = podman.start(['podman', 'logs', '--follow', name]);
   await log.waitFor(pattern, WAIT_MS).finally(() => log.stop());
+}
+
+async function assertOpen(name: string): Promise<void> {
+  const report = await podman.run('exec', name, 'picket', 'access', '--json');
+  assert.equal(JSON.parse(report).mode, 'open');
 }
 
 /** After ten seconds, podman kills the container, whose exit code is then 137. */
