@@ -1,7 +1,12 @@
 # Prepares Mosquitto for failover, and adds two users. See docs/use/mqtt-failover.md.
 set -euo pipefail
-if [ $# -ne 2 ]; then
-  echo "usage: sudo bash $0 PICKET_PASSWORD DASHBOARD_PASSWORD" >&2
+if [ $# -eq 0 ]; then
+  IFS= read -rsp $'Password for the user picket:\n' picket || true
+  IFS= read -rsp $'Password for the user dashboard:\n' dashboard || true
+  set -- "$picket" "$dashboard"
+fi
+if [ $# -ne 2 ] || [ -z "$1" ] || [ -z "$2" ]; then
+  echo "usage: sudo bash $0, and type two passwords" >&2
   exit 2
 fi
 
@@ -25,7 +30,7 @@ append 'persistence false' 'connection_messages false'
 add_user() {
   setting password_file | while read -r file; do
     sed -i --follow-symlinks '$a\' "$file" # Ends the last line.
-    grep -q "^$1:" "$file" || mosquitto_passwd -b "$file" "$1" "$2"
+    grep -q "^$1:" "$file" || printf '%s\n' "$2" "$2" | mosquitto_passwd "$file" "$1" >/dev/null
   done
   setting acl_file | while read -r file; do
     grep -qx "user $1\s*" "$file" || printf '\nuser %s\n%b\n' "$1" "$3" >>"$file"

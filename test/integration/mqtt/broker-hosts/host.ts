@@ -129,7 +129,10 @@ export class Host {
     let output = '';
     for (const { language, note, text } of blocksOf(readFile('docs/use/mqtt-failover.md'))) {
       if (language !== 'sh' || note !== '') continue;
-      output += await this.sh(text.replaceAll('/usr/share/doc/picket', '"$1"'), ROOT);
+      const script = text
+        .replaceAll('/usr/share/doc/picket', '"$1"')
+        .replace(/.*set-up-mosquitto/, "printf 'PASSWORD\\nOTHER_PASSWORD\\n' | $&");
+      output += await this.sh(script, ROOT);
     }
     return output;
   }
