@@ -7,6 +7,7 @@ import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { SetupBoard } from '../../helpers/commands/setup-board.ts';
+import { TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 test('a setting that has served stays, although its command was interrupted', async (t) => {
@@ -81,6 +82,30 @@ test('changed files are found by their contents, whatever the clock showed', asy
   write('key', 'the key of the boards in the cellar', 0);
   write('jaas', jaas('two', 'two'), 0);
   assert.deepEqual(await listChanged(), ['key', 'jaas']);
+});
+
+test('an open broker is refused when it is added or the ensemble closed, never later', async (t) => {
+  const broker = await TestBroker.start();
+  t.after(() => broker.stop());
+  const { board } = await startBoard(t, `picket.mqtt.url=${broker.url}`);
+  const refuses = async (line: string, pattern: RegExp): Promise<void> => {
+    const text = board.read();
+    assertExit(await board.run(line), ExitCode.invalidInvocation, pattern);
+    assert.equal(board.read(), text);
+  };
+  const check = (...args: string[]) =>
+    board.launch(['check', ...args, board.file]).awaitExit(60_000);
+  assertExit(await check('--broker'), 0, /standalone/);
+  await refuses('config set --force picket.access=closed', /has no login/);
+  board.set('picket.access=closed');
+  await board.succeeds('config set --force maxCnxns=9', /is serving/);
+  assertExit(await check(), 0, /standalone/);
+  assertExit(await check('--broker'), ExitCode.invalidInvocation, /picket\.mqtt\.public=true/);
+  await refuses('config set --force picket.mqtt.username=picket', /allow_anonymous false/);
+  await refuses('config set --force picket.mqtt.writable=/home', /and write to \/home/);
+  await board.succeeds('config set --force picket.mqtt.public=true');
+  await board.succeeds('config set --force picket.mqtt.writable=/home', /can write to \/home/);
+  await refuses('config unset --force picket.mqtt.public', /has no login/);
 });
 
 async function startBoard(t: TestContext, ...lines: string[]) {

@@ -86,7 +86,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     fs.symlinkSync(path.join(REPO_DIR, 'node_modules/mqtt'), mqtt, 'junction');
     broker = await TestBroker.start();
     const setup = blocksOf(readPage('docs/use/mqtt.md#turning-the-bridge-on'));
-    const passwordFile = write('mqtt-password', 'PASSWORD\n');
+    const passwordFile = path.join(project, write('mqtt-password', 'PASSWORD\n'));
     const config = [withBroker(settingsOf(setup)).replace('File=-', `File=${passwordFile}`)];
     ensemble = await PicketEnsemble.start(1, { tickTimeMs: 2000, config });
   });
