@@ -13,6 +13,7 @@ import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Ids } from '../../core/request/requests.ts';
 import { addressBits } from '../../core/tree/acl/ip-match.ts';
+import { formatJavaAddress, parseRemoteAddress } from '../net/java-address.ts';
 import type { AccessControl } from '../sessions/access/access-control.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
 import {
@@ -98,7 +99,7 @@ export class Logins {
     const isSuper = ids.some(({ scheme }) => scheme === 'super');
     // As in ZooKeeper, the super user can take a backup whichever schemes are required.
     if (!isSuper && !meetsRequiredSchemes(ids, logins)) {
-      if (access?.isClosed && !source.isProxied) access.refusals.record(source.remote);
+      if (access?.isClosed) this.recordRefusal(source);
       throw new HttpError(
         401,
         `This server requires a ${logins.requiredSchemes.join(' or ')} login.`,
@@ -128,13 +129,20 @@ export class Logins {
     return this.options.access?.onChange(listener);
   }
 
-  private refuse({ remote, isProxied }: Source): HttpError {
-    const { access, config, log } = this.options;
+  /** The list of refusals suggests `picket allow`, which would not admit a proxy's visitors. */
+  private recordRefusal({ remote, isProxied }: Source, user?: string): void {
+    // In the client port's notation, so that an IPv6 address is listed once.
+    const address = parseRemoteAddress(formatJavaAddress(remote, 0));
+    if (!isProxied) this.options.access?.refusals.record(address, user);
+  }
+
+  private refuse(source: Source): HttpError {
+    const { remote, isProxied } = source;
+    const { config, log } = this.options;
     const [address = ''] = remote.split('%', 1);
     const reason = isProxied ? 'it is proxied, and has no login' : 'its address is not allowed';
     log?.countRefusal?.({ cause: 'httpLogin', address, reason });
-    // The list of refusals suggests `picket allow`, which would not admit a proxy's visitors.
-    if (!isProxied) access?.refusals.record(address);
+    this.recordRefusal(source);
     const proxies = [...config.http.admittedProxies, address].join(',');
     const problem = isProxied
       ? `this request came through a proxy at ${address}, or uses HTTP/1.0`
@@ -164,8 +172,8 @@ export class Logins {
     this.countRefusal(source, login, 'wrong user or password');
     const user = userOf(login);
     audit?.onLoginFailed(source.remote, 'digest', user);
-    if (!source.isProxied && !this.admits(source))
-      access?.refusals.record(source.remote, access.users.hasUser(user) ? user : undefined);
+    const knownUser = access?.users.hasUser(user) ? user : undefined;
+    if (!this.admits(source)) this.recordRefusal(source, knownUser);
     throw new HttpError(401, LOGIN_FAILED);
   }
 

@@ -91,7 +91,7 @@ export class InProcessClients {
 
   /**
    * The client for this identity. Throws ZooKeeperError: BadArguments for an invalid address,
-   * NoAuth if it is revoked, ThrottledOp at a client limit, ConnectionLoss if the server is stopping.
+   * NoAuth if it is revoked, ThrottledOp at a client limit, ConnectionLoss if the server stops.
    *
    * A read waits for its session's earlier writes, and therefore for the leader. Reads that must
    * not wait should set `use` to `reading`, which selects a second session for the same identity.

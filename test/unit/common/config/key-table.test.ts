@@ -14,7 +14,7 @@ import { readConfig } from '../../../../node/common/config/load-config.ts';
 import { filesIn, readFile } from '../../../helpers/repository/source-files.ts';
 
 /** Each key accepts one of these that is not its default. A new format may need another. */
-const GOOD = ['true', 'false', '/a', 'a', 'a=b', 'gpio6', 'mqtts://broker'];
+const GOOD = ['true', 'false', '/a', 'a', 'a=b', 'gpio6', 'mqtts://broker', '10.0.0.1'];
 const BAD = ['banana', 'http://+', ''];
 
 function load(...lines: string[]) {
