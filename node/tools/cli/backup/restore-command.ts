@@ -16,6 +16,7 @@ import { helpCommand, picket } from '../../../common/formats/command-text.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { printableLines } from '../../../core/printable.ts';
 import { errorCode } from '../../../core/system-error.ts';
+import { ACCESS_PATH } from '../../../core/tree/access-znodes.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { ownerKind } from '../../../core/tree/owner.ts';
 import { CONFIG_PATH } from '../../../core/tree/special-znodes.ts';
@@ -64,6 +65,7 @@ import { runTool } from '../../management/command/tool-errors.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
 import { locateKnownMembers } from '../recover/survey.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
+import { accessLines } from './access-text.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
 import { type ManagedOptions, ManagedRestore } from './managed-restore.ts';
@@ -85,6 +87,7 @@ interface VerifiedBackup {
   readonly file: string;
   readonly backup: BackupSummary;
   readonly members: readonly ServerSpec[];
+  readonly access: readonly string[];
   readonly isEmpty: boolean;
   /** Znodes outside /zookeeper, except ephemeral ones, which vanish without anyone's mistake. */
   readonly persistentZnodes: number;
@@ -299,21 +302,24 @@ async function verify(file: string, progress: Progress): Promise<VerifiedBackup>
   if (isInDataDirectory(file))
     throw invocationError(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
   let text = '';
+  let access = accessLines(undefined);
   let isEmpty = true;
   let persistentZnodes = 0;
   const onProgress = (fraction: number): void => progress.show('verifying', fraction);
   const backup = await verifyBackup(file, onProgress, (node) => {
     if (node.path === CONFIG_PATH) text = Buffer.from(node.data ?? []).toString();
+    if (node.path === ACCESS_PATH) access = accessLines(node.data);
     if (/^\/?$|^\/zookeeper(\/|$)/.test(node.path)) return;
     isEmpty = false;
     if (ownerKind(node.ephemeralOwner) !== 'session') persistentZnodes += 1;
   }).finally(() => progress.clear());
   const members = parseConfiguration(text)?.servers ?? [];
-  return { file, backup, members, isEmpty, persistentZnodes };
+  return { file, backup, members, access, isEmpty, persistentZnodes };
 }
 
-function show({ file, backup, isEmpty }: VerifiedBackup): void {
+function show({ file, backup, access, isEmpty }: VerifiedBackup): void {
   process.stdout.write(describeBackup(file, backup));
+  print(access.join('\n'));
   if (isEmpty) warn(`${file} is empty: it has no znodes outside /zookeeper`);
 }
 

@@ -18,11 +18,9 @@ import { RecoveredTree } from '../../../storage/replica/recovered-tree.ts';
  * the recovery's `epoch`, so their zxids are unique. The first leader commits them.
  */
 export function closeOpenSessions(directories: DataDirs, epoch: number): JournalRecord[] {
-  const recovered = new RecoveredTree(new OsDisk(), snapshotDirectoryOf(directories));
-  const history = readHistory(directories, recovered);
+  const { history, tree } = readLatestState(directories);
   if (history === null) return [];
-  for (const txn of history.txns) recovered.apply(txn);
-  const { sessions, lastZxid } = recovered.tree;
+  const { sessions, lastZxid } = tree;
   const firstZxid = Math.max(lastZxid, makeZxid(epoch, 0)) + 1;
   const writer = new JuteWriter();
   const records = Array.from(sessions.entries(), ([session], index): JournalRecord => {
@@ -32,4 +30,12 @@ export function closeOpenSessions(directories: DataDirs, epoch: number): Journal
   });
   if (records.length === 0 || history.currentEpoch >= epoch) return records;
   return [{ type: 'epoch', epoch, base: lastZxid }, ...records];
+}
+
+/** Includes the transactions that are not known to be committed, as the first leader's does. */
+export function readLatestState(directories: DataDirs) {
+  const recovered = new RecoveredTree(new OsDisk(), snapshotDirectoryOf(directories));
+  const history = readHistory(directories, recovered);
+  for (const txn of history?.txns ?? []) recovered.apply(txn);
+  return { history, tree: recovered.tree };
 }

@@ -17,6 +17,7 @@ import { formatServers } from '../../../core/boards/domains.ts';
 import { ROLES_ARE_AUTOMATIC } from '../../../core/boards/self-care-format.ts';
 import { printableLines } from '../../../core/printable.ts';
 import { errorMessage } from '../../../core/system-error.ts';
+import { ACCESS_PATH } from '../../../core/tree/access-znodes.ts';
 import { ENSEMBLE_ID_DIGITS } from '../../../core/zab/identity.ts';
 import { parseServerLine } from '../../../core/zab/membership/server-line.ts';
 import { explainUnchecked } from '../../../server/ensemble/probe-port.ts';
@@ -50,6 +51,7 @@ import { runTool } from '../../management/command/tool-errors.ts';
 import { boardAccessOf } from '../../management/connection/board-access.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
 import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
+import { accessLines } from '../backup/access-text.ts';
 import {
   applyToData,
   areMembersInJournal,
@@ -62,6 +64,7 @@ import { describeEdit, planEdits, validateEdits } from './config-edit.ts';
 import { type ConfirmationOptions, confirm, findUnconfirmed } from './confirmation.ts';
 import { asInvoker, asOwnerOf } from './data-owner.ts';
 import { type Decision, decide, membersOf, type RecoveryPlan, type Situation } from './decision.ts';
+import { readLatestState } from './open-sessions.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';
 import {
   damagedSurvivor,
@@ -364,6 +367,8 @@ async function finish(
   }
   removePlan(config.dataDir);
   print([`This server now belongs to ensemble ${plan.ensembleId}.`, '']);
+  if (plan.isSource)
+    print([...accessLines(readLatestState(config).tree.get(ACCESS_PATH)?.data), '']);
   print(nextStepLines(config, members, unrecoveredSids, manageServices));
   return ExitCode.ok;
 }
