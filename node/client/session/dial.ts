@@ -146,6 +146,18 @@ class SocketTransport extends EventEmitter implements Transport {
     void this.#run();
   }
 
+  get localAddress(): string | undefined {
+    return this.#socket?.localAddress;
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.#socket?.remoteAddress;
+  }
+
+  get remotePort(): number | undefined {
+    return this.#socket?.remotePort;
+  }
+
   get wasClosedByServer(): boolean {
     return this.#wasConnected && !this.#destroyed.signal.aborted;
   }

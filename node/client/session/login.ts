@@ -6,6 +6,7 @@ import { EventEmitter } from 'node:events';
 import { decodeConnectResponse } from '../../common/jute/connect.ts';
 import { FrameParser } from '../../common/jute/frame-parser.ts';
 import { JuteReader } from '../../common/jute/reader.ts';
+import { readRefusal } from '../../common/jute/refusal.ts';
 import { decodeReplyHeader } from '../../common/jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../../common/jute/requests.ts';
 import { JuteWriter } from '../../common/jute/writer.ts';
@@ -26,9 +27,20 @@ export interface Logins {
   readonly sasl?: UserPassword | undefined;
   /** A login of the `digest` scheme. */
   readonly digest?: UserPassword | undefined;
+  readonly first?: FirstLogin | undefined;
   /** If set, each connection checks that the server admits it, and tries these if not. */
   readonly fallback?: LoginFallback | undefined;
 }
+
+/**
+ * A command's attempt to become the super user, which chooses the logins that follow it.
+ * `saslChallenge` is the reply of a server that has mistaken the attempt for a SASL login.
+ */
+export type FirstLogin = (
+  transport: Transport,
+  exchange: (token: Uint8Array) => Promise<Buffer | null>,
+  sasl: UserPassword | undefined,
+) => Promise<Pick<Logins, 'sasl' | 'digest'> & { readonly saslChallenge?: Buffer | undefined }>;
 
 export interface LoginFallback {
   /** They replace `sasl`, one for each connection, because a connection gets a single attempt. */
@@ -48,7 +60,7 @@ const REJECTION_CODES: readonly number[] = [
 /** A rejected login closes the connection with a LoginError. */
 export function withLogins(dial: Dial, logins: Logins): Dial {
   if (logins.fallback !== undefined) return withFallback(dial, logins, logins.fallback);
-  if (logins.sasl === undefined && logins.digest === undefined) return dial;
+  if ((logins.sasl ?? logins.digest ?? logins.first) === undefined) return dial;
   return (address) => new LoginTransport(dial(address), formatHostPort(address), logins);
 }
 
@@ -120,34 +132,43 @@ class LoginTransport extends EventEmitter implements Transport {
   }
 
   async #logIn(): Promise<void> {
-    const { sasl, digest } = this.#logins;
     const response = await this.#nextFrame();
     const isExpired = decodeConnectResponse(response).timeoutMs <= 0;
-    if (!isExpired && sasl !== undefined) await this.#logInWithSasl(sasl);
-    if (!isExpired && digest !== undefined) await this.#logInWithDigest(digest);
-    if (!isExpired && this.#onOutcome !== undefined) await this.#checkAdmission();
+    if (!isExpired) await this.#sendLogins();
     if (this.#state === 'closed') return;
     this.#state = 'open';
     this.emit('data', new JuteWriter().buffer(response).take());
   }
 
-  /** Only a request shows whether the logins meet `enforce.auth.*`. Any other error is fine. */
+  async #sendLogins(): Promise<void> {
+    const { first, ...given } = this.#logins;
+    const exchange = (token: Uint8Array) => this.#exchangeToken(token, Xid.superLogin);
+    const chosen = await first?.(this.#socket, exchange, given.sasl);
+    const { sasl, digest } = chosen ?? given;
+    if (sasl !== undefined) await this.#logInWithSasl(sasl, chosen?.saslChallenge);
+    if (digest !== undefined) await this.#logInWithDigest(digest);
+    if (this.#onOutcome !== undefined) await this.#checkAdmission();
+  }
+
+  /** Only a request shows whether the logins admit the client. Any other error is fine. */
   async #checkAdmission(): Promise<void> {
     const writer = new JuteWriter();
     encodeRequestFrame(writer, SASL_XID, { type: OpCode.exists, path: '/zookeeper', watch: false });
     this.#socket.write(writer.take());
-    const { err } = decodeReplyHeader(new JuteReader(await this.#nextFrame()));
-    if (REJECTION_CODES.includes(err)) throw new LoginRequiredError(this.#server);
+    const reply = new JuteReader(await this.#nextFrame());
+    const { err } = decodeReplyHeader(reply);
+    const isRefused = err === ErrorCode.noAuth && readRefusal(reply) !== undefined;
+    if (isRefused || REJECTION_CODES.includes(err)) throw new LoginRequiredError(this.#server);
     this.#onOutcome?.();
   }
 
-  async #logInWithSasl({ user, password }: UserPassword): Promise<void> {
+  async #logInWithSasl({ user, password }: UserPassword, received?: Buffer): Promise<void> {
     const { CLIENT_SERVICE, DigestMd5Client, SaslError } = await import(
       '../../common/formats/digest-md5.ts'
     );
     const client = new DigestMd5Client(CLIENT_SERVICE, { username: user, password });
     const login = `the SASL login of ${JSON.stringify(user)}`;
-    const challenge = await this.#exchangeToken(new Uint8Array());
+    const challenge = received ?? (await this.#exchangeToken(new Uint8Array()));
     if (challenge === null) {
       const remedy = 'it needs a JAAS file, and ZooKeeper 3.9 also fips-mode=false';
       throw new LoginError(`${this.#server} does not offer SASL DIGEST-MD5; ${remedy}`);
@@ -163,9 +184,9 @@ class LoginTransport extends EventEmitter implements Transport {
   }
 
   /** Null if the server rejects the token. */
-  async #exchangeToken(token: Uint8Array): Promise<Buffer | null> {
-    const body = new JuteWriter().int(SASL_XID).int(OpCode.sasl).buffer(token).take();
-    const reply = await this.#request(SASL_XID, new JuteWriter().buffer(body).take());
+  async #exchangeToken(token: Uint8Array, xid = SASL_XID): Promise<Buffer | null> {
+    const body = new JuteWriter().int(xid).int(OpCode.sasl).buffer(token).take();
+    const reply = await this.#request(xid, new JuteWriter().buffer(body).take());
     const answer = reply?.bufferOrNull() ?? null;
     return answer?.length === 0 ? null : answer;
   }

@@ -8,6 +8,10 @@ import type { HostPort } from './connect-string.ts';
 
 /** One connection, such as a `net.Socket`. */
 export interface Transport {
+  /** These are known while a TCP connection is open. */
+  readonly localAddress?: string | undefined;
+  readonly remoteAddress?: string | undefined;
+  readonly remotePort?: number | undefined;
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   on(event: 'close', listener: () => void): unknown;

@@ -7,4 +7,6 @@ export const Xid = {
   setWatches: -8,
   /** Picket only: a sync probe whose reply may overtake others (docs/reference/consistency.md). */
   renewal: -80,
+  /** Picket only: the SASL tokens of formats/key-proof.ts. */
+  superLogin: -81,
 } as const;

@@ -12,6 +12,7 @@ import type { DialOptions, NameResolver } from './names.ts';
 /** One connection: a `net.Socket`, or one end of an in-process pair (socket-pair.ts). */
 export interface Socket {
   readonly localAddress?: string | undefined;
+  readonly localPort?: number | undefined;
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   /** Bytes written but not yet accepted by the kernel. */

@@ -53,6 +53,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   readonly replica: Replica;
   readonly skipAcl: boolean;
   readonly logins: LoginConfig;
+  readonly clusterKey: SessionHost['clusterKey'];
   readonly access: AccessControl;
   readonly waiting = new WaitingClients();
   readonly digestAlgorithm: string | null;
@@ -121,6 +122,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.readLimits = new ReadLimits(options.log, clock, options);
     this.skipAcl = options.skipAcl;
     this.logins = options.logins;
+    this.clusterKey = options.clusterKey;
     this.access = new AccessControl(options);
     this.access.onChange(() => this.onAccessChange());
     this.loginWarnings = new LogLimiter(clock);

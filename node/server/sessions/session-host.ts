@@ -1,6 +1,7 @@
 /** The interfaces between `ClientService` and a `ClientSession`. */
 
 import type { LoginConfig } from '../../common/config/keys/login-keys.ts';
+import type { ClusterKey } from '../../core/boards/key-forms.ts';
 import type { Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Ids } from '../../core/request/requests.ts';
@@ -32,7 +33,7 @@ export interface SessionHost extends AuthenticationOptions {
   readonly skipAcl: boolean;
   readonly logins: LoginConfig;
   readonly access: AccessControl;
-
+  readonly clusterKey: ClusterKey | undefined;
   readonly log: Log;
   readonly timers: Timers;
   readonly audit: AuditLog | null;

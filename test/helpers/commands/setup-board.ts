@@ -78,7 +78,8 @@ export class SetupBoard {
     const [name = '', ...rest] = line.trim().split(' ');
     const file = /^(server|recover|set-aside)$/.test(name) ? [this.file] : ['--config', this.file];
     const address = /^(init|join)$/.test(name) && this.address ? ['--address', this.address] : [];
-    const program = this.launch([name, ...address, ...rest, ...file], {
+    const args = name === 'cli' ? [...file, ...rest] : [...address, ...rest, ...file];
+    const program = this.launch([name, ...args], {
       ...this.options,
       ...options,
       env: { ...NO_FAULT_STORE_ENV, NODE_EXTRA_CA_CERTS: '', ...this.options.env, ...options.env },

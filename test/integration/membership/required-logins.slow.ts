@@ -24,13 +24,14 @@ test('only root gets into an ensemble that requires logins and has no user', asy
     await client.addAuth('digest', login);
     assert.equal(await client.get('/'), ErrorCode.sessionClosedRequireSaslAuth);
   }
-  assert.match((await first.run('get /')).output, /requires a login/);
+  await first.succeeds('get /');
+  await first.succeeds('bench read --duration 1s --connections 2');
 
-  const superLogin = second.read('super-login');
-  fs.writeFileSync(second.path('super-login'), 'super:outdated\n');
-  const { output } = await second.run('leave --force');
-  assert.match(output, /refuses the super user in \S+super-login/);
-  assert.doesNotMatch(output, /--/);
-  fs.writeFileSync(second.path('super-login'), superLogin);
+  // The socket needs no secret.
+  for (const name of ['super-login', 'cluster-key'])
+    fs.writeFileSync(second.path(name), `super:${'outdated'.repeat(4)}\n`);
+  await second.succeeds('get /');
+  const { output } = await second.run(`get / --server 127.0.0.1:${first.clientPort}`);
+  assert.match(output, /accepts neither this board's cluster key nor its other logins/);
   await first.succeeds('members remove 2 --force');
 });

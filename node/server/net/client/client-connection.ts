@@ -145,6 +145,11 @@ export class ClientConnection {
     return this.options.isOwner === true;
   }
 
+  /** The address and port that the client has reached. */
+  get serverEnd(): { address: string | undefined; port: number | undefined } {
+    return { address: this.socket.localAddress, port: this.socket.localPort };
+  }
+
   get isTls(): boolean {
     return this.options.isTls === true;
   }

@@ -5,9 +5,11 @@
  */
 
 import type { UserLogin } from '../../../common/formats/digest-md5.ts';
+import { ACCEPTED, createChallenge, isValidProof } from '../../../common/formats/key-proof.ts';
 import { type Refusal, writeRefusal } from '../../../common/jute/refusal.ts';
 import { writeHeaderReply, writeSaslReply } from '../../../common/jute/replies.ts';
 import type { JuteWriter } from '../../../common/jute/writer.ts';
+import { Xid } from '../../../common/jute/xids.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { AuthRequest, Ids } from '../../../core/request/requests.ts';
@@ -39,6 +41,8 @@ export class ClientLogin {
   private readonly userLogins: UserLogin[] = [];
   private saslExchange: SaslExchange | null = null;
   private hasFailedSasl = false;
+  /** A connection gets one challenge, and one attempt to prove the cluster key. */
+  private keyProof: Buffer | 'none' | 'failed' | 'accepted' = 'none';
   private heldReply: Reply | null = null;
 
   constructor(connection: ClientConnection, host: SessionHost, address: string) {
@@ -131,6 +135,7 @@ export class ClientLogin {
   }
 
   onSaslToken(xid: number, token: Uint8Array): void {
+    if (xid === Xid.superLogin) return this.onSuperToken(xid, token);
     const { access, logins } = this.host;
     // If SASL is off, reply with no token, as ZooKeeper does. The client continues anonymously.
     if (!access.offersSasl) return this.replySasl(xid, ErrorCode.ok, null);
@@ -149,7 +154,7 @@ export class ClientLogin {
     const { connection, host, ids } = this;
     // An in-process connection belongs either to an HTTP service, which has already checked its
     // caller, or to the server itself.
-    if (connection.isInProcess || connection.isOwner) return true;
+    if (connection.isInProcess || connection.isOwner || this.keyProof === 'accepted') return true;
     if (host.access.admits(this.address, ids)) return true;
     const isSuper = ids.some(({ scheme, id }) => scheme === 'digest' && id === host.superDigest);
     return isSuper && (host.logins.admitsSuperUser || host.access.isClosed) && this.isPrivate;
@@ -158,6 +163,27 @@ export class ClientLogin {
   /** Whether a password on this connection is hidden from the network. */
   private get isPrivate(): boolean {
     return this.connection.isTls || this.host.access.isOwnAddress(this.address);
+  }
+
+  /** A failure leaves the connection as it was, so that the command can try its other logins. */
+  private onSuperToken(xid: number, token: Uint8Array): void {
+    const { connection, host, keyProof } = this;
+    if (connection.isOwner) return this.replySasl(xid, ErrorCode.ok, ACCEPTED);
+    const { clusterKey } = host;
+    if (clusterKey === undefined || keyProof === 'failed' || keyProof === 'accepted')
+      return this.replySasl(xid, ErrorCode.ok, null);
+    if (keyProof === 'none') {
+      this.keyProof = createChallenge();
+      return this.replySasl(xid, ErrorCode.ok, this.keyProof);
+    }
+    const isValid = isValidProof(token, clusterKey, keyProof, connection.serverEnd);
+    const ids = isValid ? addIds(this.ids, [SUPER_ID]) : null;
+    this.keyProof = ids === null ? 'failed' : 'accepted';
+    if (ids !== null)
+      return this.accept(ids, (writer) => writeSaslReply(writer, xid, ErrorCode.ok, ACCEPTED));
+    const reason = 'it has another cluster key, or connects through a proxy or a forwarded port';
+    host.recordAuthFailure(connection.remote, 'sasl', reason);
+    this.replySasl(xid, ErrorCode.ok, null);
   }
 
   private authenticate(request: AuthRequest): Ids | null {

@@ -1,12 +1,13 @@
 /** Downloads a backup with the AdminServer's `snapshot` command, from Picket or ZooKeeper. */
 import http, { type IncomingMessage } from 'node:http';
+import { isDeepStrictEqual } from 'node:util';
 import { connectTls, type TlsOptions } from '../../../client/session/tls-socket.ts';
 import { connectTcp } from '../../../common/names/resolver.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { isLoopback } from '../../../server/net/names.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { readLoginFile } from '../../management/connection/client-logins.ts';
+import { readLoginFile, readSuperLogin } from '../../management/connection/client-logins.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
 import { resolveClientTls } from '../../management/connection/target.ts';
 import {
@@ -22,15 +23,22 @@ const NETWORK_ERROR = /^E(CONNREFUSED|HOSTUNREACH|NETUNREACH|NOTFOUND|AI_AGAIN|T
 /** Rejects with a CommandError if the URL or the credentials are unusable. */
 export async function openHttpSource(
   text: string,
-  options: ConnectionOptions,
+  options: ConnectionOptions & { readonly config: string },
   warn: (message: string) => void,
 ): Promise<BackupSource> {
   const url = parseUrl(text);
   const tls = url.protocol === 'https:' ? await resolveClientTls(options) : undefined;
   const login = options.loginFile && readLoginFile('--login-file', options.loginFile, warn);
   const host = hostOf(url);
-  if (login && tls === undefined && host !== 'localhost' && !isLoopback(host))
+  if (login && tls === undefined && host !== 'localhost' && !isLoopback(host)) {
+    if (isDeepStrictEqual(login, readSuperLogin(options.config)))
+      throw new CommandError(
+        "the super user's password is not sent to another machine without TLS",
+        ExitCode.invalidInvocation,
+        'Use https, or run this command on that board without --url',
+      );
     warn(`the login and the backup are not encrypted; use https://${url.host}`);
+  }
   // Node.js sends headers as Latin-1, so pass it the UTF-8 bytes as Latin-1 characters.
   const authorization = login
     ? Buffer.from(`digest ${login.user}:${login.password}`).toString('latin1')

@@ -70,7 +70,7 @@ export function runBench(names: readonly string[], options: BenchOptions): Promi
 
 async function measureAll(
   workloads: readonly Workload[],
-  { server, hosts, dial, isSecure, logins }: Target,
+  { server, hosts, dial, isSecure, isRoot, logins }: Target,
   options: BenchOptions,
   abortSignal: AbortSignal,
 ): Promise<number> {
@@ -86,7 +86,7 @@ async function measureAll(
   });
   if (servers.length === 0) throw new Error(`no server of ${server} accepts a session`);
   // Without TLS and logins, the load generator uses sockets of its own, which cost less CPU time.
-  const usesRawSockets = !isSecure && (logins.sasl ?? logins.digest) === undefined;
+  const usesRawSockets = !isSecure && !isRoot && (logins.sasl ?? logins.digest) === undefined;
   const rawServers = servers.map(({ host, port }) => ({ host, port }));
   const settings = buildWorkloadSettings(options, usesRawSockets ? rawServers : servers);
   const print = options.json

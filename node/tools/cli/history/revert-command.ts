@@ -31,7 +31,6 @@ import {
 } from '../../management/connection/connection-options.ts';
 import { messageWithLoginHint } from '../../management/connection/login-hint.ts';
 import { loadLocalConfig, PermissionDeniedError } from '../../management/connection/own-config.ts';
-import { withReserve } from '../../management/connection/reserve.ts';
 import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
 import { BoardPast, type NamedBackup, type PastOptions } from './board-past.ts';
 import { countZnodes } from './history-text.ts';
@@ -125,9 +124,8 @@ async function findServer(past: BoardPast, options: RevertOptions): Promise<Serv
   try {
     const config = loadLocalConfig(options.config);
     const context = { opensSession: true, isManaging: true, board: boardAccessOf(config) };
-    const target = await resolveCommandTarget('revert', options, context);
     return {
-      target: withReserve(target, config.dataDir, target.hosts[0]),
+      target: await resolveCommandTarget('revert', options, context),
       requestBytesMax: config.juteMaxBufferBytes,
       fallbackLogin: `picket-revert:${peekJournalId(new OsDisk(), config) ?? randomUUID()}`,
     };

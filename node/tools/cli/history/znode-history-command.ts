@@ -73,7 +73,7 @@ async function queryAppliedZxid(past: BoardPast, options: HistoryOptions): Promi
   if (!past.isServerRunning) return 0;
   const context = { opensSession: false, board: await readBoardAccess(options.config) };
   const target = await resolveCommandTarget('history', options, context);
-  const [host] = withReserve(target, past.directories.dataDir, target.hosts[0]).hosts;
+  const [host] = withReserve(target, past.directories.dataDir);
   const text = host && (await sendFourLetterWord('srvr', { ...host, timeoutMs: QUERY_TIMEOUT_MS }));
   return parseSrvr(text ?? '').zxid;
 }

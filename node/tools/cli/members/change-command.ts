@@ -75,7 +75,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     const ensemble = new EnsembleAccess(COMMAND, target);
     await ensemble.identifyNamedServers();
     const { current, leader } = await ensemble.findLeader();
-    await ensemble.withClient(leader, (client) => checkPermission(client, site));
+    await ensemble.withClient(leader, checkPermission).catch((it) => explainDenial(it, site));
     if (joining !== undefined && joining.sid === request.leaving)
       await awaitSwapFound(ensemble, current, joining, options.wait);
     const { online, atRisk, view } = await ensemble.survey(current, leader);
@@ -160,27 +160,25 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
  * `reconfig` fails on that version before it checks the ACL, so the ACL is tested separately, with
  * a `set` on the config znode.
  */
-async function checkPermission(client: Client, site: Site | undefined): Promise<void> {
-  const { installation = 'manual' } = site ?? {};
+async function checkPermission(client: Client): Promise<void> {
   const version = UNUSED_VERSION;
-  try {
-    await client.reconfig({ version }).catch(ignoreBadVersion);
-    await client.set(CONFIG_PATH, '', { version }).catch(ignoreBadVersion);
-  } catch (error) {
-    if (isError(error, 'ReconfigDisabled')) {
-      const remedy =
-        installation === 'ansible'
-          ? INVENTORY_REMEDY
-          : `set reconfigEnabled=true on every server, and run ${picket('restart')} there`;
-      throw new CommandError(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
-    }
-    if (!isError(error, 'NoAuth')) throw error;
+  await client.reconfig({ version }).catch(ignoreBadVersion);
+  await client.set(CONFIG_PATH, '', { version }).catch(ignoreBadVersion);
+}
+
+function explainDenial(error: unknown, site: Site | undefined): never {
+  if (isError(error, 'ReconfigDisabled')) {
     const remedy =
-      installation === 'manual'
-        ? 'log in as the super user, with --login-file, --sasl-file or --cert-file'
-        : 'run this command with sudo, and without --server or login options';
-    throw new CommandError(`this login may not change the members; ${remedy}`, ExitCode.denied);
+      site?.installation === 'ansible'
+        ? INVENTORY_REMEDY
+        : `set reconfigEnabled=true on every server, and run ${picket('restart')} there`;
+    throw new CommandError(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
   }
+  if (!isError(error, 'NoAuth')) throw error;
+  const login = ', or log in as the super user, with --login-file, --sasl-file or --cert-file';
+  const isManual = (site?.installation ?? 'manual') === 'manual';
+  const remedy = `run this command with sudo on a member${isManual ? login : ', without login options'}`;
+  throw new CommandError(`this login may not change the members; ${remedy}`, ExitCode.denied);
 }
 
 function ignoreBadVersion(error: unknown): void {

@@ -189,6 +189,7 @@ class Restart {
       if (obstacle !== undefined) warn(`${obstacle.text}; restarting anyway`);
       return undefined;
     } catch (error) {
+      if (await turn.reconnectIfDenied(error)) return { text: '', mayPass: true };
       return { text: describeTurnError(error), mayPass: isTransient(error) };
     }
   }
@@ -224,7 +225,7 @@ class Restart {
         const view = await queryOwnServer(this.board);
         const counted = this.turn && (await isCounted(this.sid, this.hosts));
         if (isServing(view) && view?.hasVote && counted !== false) {
-          await this.turn?.unmark();
+          await this.turn?.unmark(true);
           return 'serving';
         }
         reason = view ? (view.waitsFor ?? 'it has not caught up') : 'it does not respond';

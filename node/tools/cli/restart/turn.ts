@@ -8,6 +8,9 @@
  *
  * If the leader refuses these znodes, a lease replaces both. The holder of either kind looks for
  * the other kind after taking its own, so at most one proceeds.
+ *
+ * In a closed ensemble, only the super user can write there. Without a cluster key, root is that
+ * only on its own server, although the others keep its session alive during the restart.
  */
 import os from 'node:os';
 import { type Client, isError, type Lock } from '../../../client/library/index.ts';
@@ -20,6 +23,7 @@ import { CALL, ignoreFailure, VersionLease } from './version-lease.ts';
 
 const REFUSALS = ['SystemError', 'QuotaExceeded', 'EphemeralOnLocalSession'] as const;
 const NAME_LENGTH_MAX = 100;
+const RECONNECTS_MAX = 5;
 
 export class Turn {
   private readonly ensemble: EnsembleAccess;
@@ -29,6 +33,7 @@ export class Turn {
   private lease: VersionLease | undefined;
   private needsLease = false;
   private hasMarker = false;
+  private reconnects = 0;
   private seenMarker: { czxid: number; atMs: number } | undefined;
 
   constructor(ensemble: EnsembleAccess, sid: number) {
@@ -71,24 +76,41 @@ export class Turn {
     const change = session.client.transaction();
     if (lock !== undefined) change.guard(lock);
     if (await session.client.stat(MARKER_PATH, CALL)) change.delete(MARKER_PATH);
+    const wasMarked = this.hasMarker;
     this.hasMarker = true;
     if (lock === undefined) return await lease?.renew(change);
     try {
       await change.create(MARKER_PATH, this.name).commit(CALL);
     } catch (error) {
+      // The guard comes first, so the lock is still held.
+      if (wasMarked && isError(error, 'NoAuth')) return;
       this.switchToLease(error);
       throw new CommandError('the turn was lost', ExitCode.unreachable);
     }
   }
 
   /** Call once the old process is gone: from then on, the leader knows the server's true state. */
-  async unmark(): Promise<void> {
+  async unmark(isServing = false): Promise<void> {
+    const { lock, session } = this;
     if (this.lease?.isTaken) this.hasMarker = false;
-    if (!this.hasMarker || this.lock === undefined) return;
-    const change = this.session?.client.transaction().guard(this.lock).delete(MARKER_PATH);
-    await change?.commit(CALL).then(() => {
+    if (!this.hasMarker || lock === undefined || session === undefined) return;
+    const remove = async (client: Client): Promise<void> => {
+      await client.transaction().guard(lock).delete(MARKER_PATH).commit(CALL);
       this.hasMarker = false;
-    }, ignoreFailure);
+    };
+    await remove(session.client).catch(async (error: unknown) => {
+      if (!isServing || !isError(error, 'NoAuth')) return ignoreFailure(error);
+      await this.ensemble.withClient(undefined, remove).catch(toFailure);
+    });
+  }
+
+  /** An election may have moved the session off this board's server. True if a retry may help. */
+  async reconnectIfDenied(error: unknown): Promise<boolean> {
+    if (!isError(error, 'NoAuth') || ++this.reconnects > RECONNECTS_MAX) return false;
+    await this.release();
+    await this.session?.end();
+    this.session = undefined;
+    return true;
   }
 
   async release(): Promise<void> {

@@ -7,7 +7,10 @@ import { readTls, type TlsConfig } from '../../../common/config/keys/tls-keys.ts
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { Findings, Settings } from '../../../common/config/settings.ts';
 import { readTextFile, TextFileError } from '../../../common/config/text-file.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
 import { CommandError } from '../command/command-error.ts';
+import { isReadable, secretFileOf } from './client-logins.ts';
+import { hasReserve } from './reserve.ts';
 
 export interface BoardAccess {
   readonly file: string;
@@ -15,6 +18,9 @@ export interface BoardAccess {
   readonly secure: HostPort | undefined;
   readonly tls: TlsConfig;
   readonly sasl: SaslConfig;
+  readonly dataDir: string;
+  /** Set if all of the file has been loaded. */
+  readonly config?: PeerConfig;
 }
 
 export function boardAccessOf(config: PeerConfig): BoardAccess {
@@ -24,6 +30,8 @@ export function boardAccessOf(config: PeerConfig): BoardAccess {
     secure: localAddress(config.secureClientPortAddress, config.secureClientPort),
     tls: config.tls.client,
     sasl: config.sasl,
+    dataDir: config.dataDir,
+    config,
   };
 }
 
@@ -41,7 +49,8 @@ export async function readBoardAccess(file: string): Promise<BoardAccess> {
   );
   if (plain === undefined && mayHavePortInServerLine) return await loadBoardAccess(file);
   const secure = address('secureClientPort');
-  return { file, plain, secure, tls: readTls(settings, 'ssl.'), sasl: readSasl(settings) };
+  const [tls, sasl] = [readTls(settings, 'ssl.'), readSasl(settings)];
+  return { file, plain, secure, tls, sasl, dataDir: settings.text('dataDir') ?? '' };
 }
 
 /** Undefined unless this user can read the file, and it has a secure port. */
@@ -53,6 +62,17 @@ export async function findSecureBoard(file: string): Promise<BoardAccess | undef
     if (error instanceof CommandError) return undefined;
     throw error;
   }
+}
+
+/** Whether this user can open the server's data or its secrets, as root can. */
+export function isBoardOwner(file: string): boolean {
+  const settings = fs.existsSync(file) ? attempt(() => readSettings(file)) : undefined;
+  if (settings === undefined) return false;
+  const secrets = [
+    settings.text('picket.cluster.keyFile') ?? '',
+    secretFileOf(file, 'super-login'),
+  ];
+  return hasReserve(settings.text('dataDir') ?? '') || secrets.some(isReadable);
 }
 
 function readSettings(file: string): Settings {

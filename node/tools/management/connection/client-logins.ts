@@ -1,16 +1,12 @@
 /** Reads a command's logins from files, so that no password appears on a command line. */
 import fs from 'node:fs';
 import path from 'node:path';
-import type { Logins, UserPassword } from '../../../client/session/login.ts';
+import type { UserPassword } from '../../../client/session/login.ts';
 import { parseLoginFile } from '../../../client/session/variables.ts';
 import { JaasError, readJaasFile } from '../../../common/config/jaas.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { accessErrorCode } from '../../../storage/log/denied-access.ts';
 import { CommandError } from '../command/command-error.ts';
-import type { BoardAccess } from './board-access.ts';
-
-/** Each costs a connection, and a warning in the log of a server that refuses it. */
-const FALLBACK_USERS_MAX = 4;
 
 /** Where `picket init` keeps a secret. Several servers may have their files in one directory. */
 export function secretFileOf(configFile: string, name: string): string {
@@ -24,28 +20,13 @@ export function isReadable(file: string): boolean {
   return fs.existsSync(file) && !accessErrorCode(file, fs.constants.R_OK);
 }
 
-/**
- * The logins with which root manages this board's ensemble. Where logins are required, a server
- * without a cluster key refuses the super user alone, so SASL users are the fallback.
- */
-export function readRootLogins({ file, sasl }: BoardAccess, warn: (text: string) => void): Logins {
-  const loginFile = secretFileOf(file, 'super-login');
-  const digest = isReadable(loginFile)
-    ? readLoginFile('the super user', loginFile, warn)
-    : undefined;
-  const { jaasFile = '', clientSection, serverSection } = sasl;
-  const client = attempt(() => readJaasLogin(jaasFile, clientSection, true));
-  const users = attempt(() => [...readJaasFile(jaasFile).users(serverSection)]) ?? [];
-  const saslLogins = [
-    ...(client && digest ? [client] : []),
-    ...users.slice(-FALLBACK_USERS_MAX).map(([user, password]) => ({ user, password })),
-  ];
-  const isDenied = [loginFile, jaasFile].some((it) => fs.existsSync(it) && !isReadable(it));
-  const remedy = isDenied
-    ? "only root can read this board's; run this command with sudo"
-    : `refuses the super user in ${loginFile} and this board's SASL users; ` +
-      'compare the boards with sudo picket doctor';
-  return { digest, sasl: digest ? undefined : client, fallback: { saslLogins, remedy } };
+/** Undefined also if the file is damaged, which must not lock out root, who rarely needs it. */
+export function readSuperLogin(
+  configFile: string,
+  warn: (message: string) => void = () => undefined,
+): UserPassword | undefined {
+  const file = secretFileOf(configFile, 'super-login');
+  return attempt(() => readLoginFile('the super user', file, warn));
 }
 
 /** `flag` is the option that names the file. Throws CommandError. */

@@ -5,42 +5,40 @@
 
 import fs from 'node:fs';
 import process from 'node:process';
+import { isDeepStrictEqual } from 'node:util';
 import {
   formatHostPort,
   type HostPort,
   parseConnectString,
 } from '../../../client/session/connect-string.ts';
 import { createDial } from '../../../client/session/dial.ts';
-import type { Logins } from '../../../client/session/login.ts';
+import type { Logins, UserPassword } from '../../../client/session/login.ts';
 import type { TlsOptions, TlsSource } from '../../../client/session/tls-socket.ts';
 import type { ClientStores } from '../../../client/session/tls-stores.ts';
-import type { Dial, Endpoint } from '../../../client/session/transport.ts';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { JAAS_FILE_KEY, jaasPath } from '../../../common/config/keys/sasl-keys.ts';
 import { readTls } from '../../../common/config/keys/tls-keys.ts';
+import { attempt } from '../../../common/formats/optional-files.ts';
 import { errorMessage } from '../../../core/system-error.ts';
+import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import { CommandError } from '../command/command-error.ts';
 import { notify } from '../command/report.ts';
-import { type BoardAccess, findSecureBoard, readBoardAccess } from './board-access.ts';
 import {
-  isReadable,
-  readJaasLogin,
-  readLoginFile,
-  readRootLogins,
-  secretFileOf,
-} from './client-logins.ts';
+  type BoardAccess,
+  findSecureBoard,
+  isBoardOwner,
+  readBoardAccess,
+} from './board-access.ts';
+import { isReadable, readJaasLogin, readLoginFile, readSuperLogin } from './client-logins.ts';
 import { ClientProperties } from './client-properties.ts';
 import type { ConnectionOptions } from './connection-options.ts';
 import { SERVER_DEFAULT } from './default-server.ts';
+import type { Route } from './root-access.ts';
 import { explainIgnoredVariable } from './server-variable.ts';
 
-export interface Target {
+export interface Target extends Route {
   /** The connect string. */
   readonly server: string;
-  readonly hosts: readonly Endpoint[];
-  readonly dial: Dial;
-  readonly isSecure: boolean;
-  readonly logins: Logins;
   /** The command has no --server or login options, so its messages must not recommend them. */
   readonly isFixed?: boolean;
 }
@@ -51,11 +49,10 @@ export interface TargetContext {
   readonly opensSession: boolean;
   /** For a command that has already loaded a zoo.cfg. */
   readonly board?: BoardAccess;
-  /**
-   * For a command that manages the ensemble: without login options, it uses the board's super
-   * login, but never for a --server that the user has named.
-   */
+  /** For a command that manages the ensemble: see root-access.ts. */
   readonly isManaging?: boolean;
+  /** The members of `board`'s ensemble, if the command has put them into `server` itself. */
+  readonly members?: readonly ServerSpec[] | undefined;
   /** Also read ZooKeeper's JVMFLAGS and CLIENT_JVMFLAGS. */
   readonly usesJavaFlags?: boolean;
 }
@@ -80,9 +77,10 @@ export async function resolveTarget(
   if (/^[^/]*@/.test(options.server ?? ''))
     throw new CommandError(`--server takes no login${context.opensSession ? LOGIN_REMEDY : ''}`);
   const givenHosts = options.server === undefined ? undefined : parseHosts(options.server);
-  const isManaging = context.isManaging === true && (context.board !== undefined || !givenHosts);
-  const isRoot = isManaging && isReadable(secretFileOf(CONFIG_DEFAULT, 'super-login'));
-  const config = options.config ?? (isRoot && !options.loginFile ? CONFIG_DEFAULT : undefined);
+  const { isManaging = false, members, warn } = context;
+  const ownFile = context.board?.file ?? options.config ?? CONFIG_DEFAULT;
+  const isOwner = context.opensSession && isBoardOwner(ownFile);
+  const config = isOwner && isManaging && !givenHosts ? ownFile : options.config;
   const board = context.board ?? (await findBoard(config, givenHosts, wantsTls));
   const isSecure = wantsTls || (board !== undefined && needsTls(board, givenHosts));
   const server = options.server ?? defaultServer(board, isSecure);
@@ -94,8 +92,10 @@ export async function resolveTarget(
   const stores = isSecure ? selectStores(options, properties, board) : undefined;
   const tls = stores && (await loadTls(stores, context.warn));
   // If the user gives their own TLS stores, use none of the board's credentials, not even SASL.
-  const loginBoard = stores?.isFromZooCfg === false ? undefined : board;
-  const logins = readLogins(options, properties, loginBoard, { ...context, isManaging });
+  const hasOwnStores = stores?.isFromZooCfg === false;
+  const given = readGivenLogins(options, properties, context);
+  const sasl = given.hasSaslOption || hasOwnStores ? given.sasl : readBoardSasl(board, context);
+  const logins = { digest: given.digest, sasl };
   for (const key of properties.unusedKeys) {
     const condition =
       !isSecure && key.includes('ssl.') ? 'without zookeeper.client.secure=true' : 'here';
@@ -103,7 +103,18 @@ export async function resolveTarget(
   }
   const dial = createDial({ tls, ...logins });
   const hosts = parseHosts(server).map((host) => ({ ...host, dial, isSecure }));
-  return { server, hosts, dial, isSecure, logins };
+  const target = { server, hosts, dial, isSecure, logins };
+  if (!context.opensSession || hasOwnStores || !(isOwner || (isManaging && board))) return target;
+  const password = readSuperLogin(ownFile, given.digest ? undefined : warn);
+  // The super login as an option counts as none, so that it gets the same protection.
+  if (given.digest ? !isDeepStrictEqual(given.digest, password) : given.hasSaslOption)
+    return target;
+  const { withRootAccess } = await import('./root-access.ts');
+  const own = board ?? (await readBoardAccess(ownFile));
+  const isNamed = givenHosts !== undefined && members === undefined;
+  const { hasSaslOption } = given;
+  const request = { board: own, tls, isManaging, isNamed, members, password, hasSaslOption, warn };
+  return { server, ...(await withRootAccess(target, request)) };
 }
 
 /** Prints warnings as `picket COMMAND`. */
@@ -195,30 +206,37 @@ async function loadTls(stores: ClientStores, warn?: TargetContext['warn']): Prom
   throw new CommandError(message + hint);
 }
 
-function readLogins(
+/** `hasSaslOption` is also set if the properties turn SASL off. */
+function readGivenLogins(
   { saslFile, loginFile }: ConnectionOptions,
   properties: ClientProperties,
-  board: BoardAccess | undefined,
-  { opensSession, isManaging, warn }: TargetContext,
-): Logins {
+  { opensSession, warn }: TargetContext,
+): Logins & { readonly hasSaslOption?: boolean } {
   const isSaslOn = properties.boolean('zookeeper.sasl.client', true);
   const section = properties.text('zookeeper.sasl.clientconfig');
   const jaasFile = properties.text(JAAS_FILE_KEY);
   const javaFile = properties.text('java.security.auth.login.config');
   if (!opensSession) return {};
   const digest = loginFile ? readLoginFile('--login-file', loginFile, warn) : undefined;
-  if (saslFile) return { digest, sasl: readLoginFile('--sasl-file', saslFile, warn) };
-  if (!isSaslOn) return { digest };
+  const chosen = { digest, hasSaslOption: true };
+  if (saslFile) return { ...chosen, sasl: readLoginFile('--sasl-file', saslFile, warn) };
+  if (!isSaslOn) return chosen;
   const file = jaasPath(jaasFile ?? javaFile);
-  if (file !== undefined) {
-    const isOptional = jaasFile === undefined && section === undefined;
-    return { digest, sasl: readJaasLogin(file, section ?? 'Client', isOptional) };
-  }
-  if (board !== undefined && isManaging && digest === undefined) return readRootLogins(board, warn);
-  if (board?.sasl.jaasFile === undefined) return { digest };
+  if (file === undefined) return { digest };
+  const isOptional = jaasFile === undefined && section === undefined;
+  return { ...chosen, sasl: readJaasLogin(file, section ?? 'Client', isOptional) };
+}
+
+function readBoardSasl(
+  board: BoardAccess | undefined,
+  { opensSession, isManaging }: TargetContext,
+): UserPassword | undefined {
+  const { jaasFile, clientSection = '' } = board?.sasl ?? {};
+  if (!opensSession || jaasFile === undefined) return undefined;
   // The users' passwords are not for an ordinary user, who may need no login at all.
-  if (fs.existsSync(board.sasl.jaasFile) && !isReadable(board.sasl.jaasFile)) return { digest };
-  return { digest, sasl: readJaasLogin(board.sasl.jaasFile, board.sasl.clientSection, true) };
+  if (fs.existsSync(jaasFile) && !isReadable(jaasFile)) return undefined;
+  const read = () => readJaasLogin(jaasFile, clientSection, true);
+  return isManaging ? attempt(read) : read();
 }
 
 function parseHosts(server: string): readonly HostPort[] {

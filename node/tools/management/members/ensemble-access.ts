@@ -13,10 +13,11 @@ import type { Configuration, Membership } from '../../../core/zab/membership/con
 import { parseConfiguration } from '../../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import { parseConfigVersion } from '../../../core/zab/voter-list.ts';
-import { MemberQueries } from '../../../server/ensemble/member-queries.ts';
+import { MemberQueries, queryEndpoint } from '../../../server/ensemble/member-queries.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
 import { POLL_MS } from '../command/poll.ts';
+import { startingAt } from '../connection/reserve.ts';
 import { connectTo } from '../connection/session.ts';
 import type { Target } from '../connection/target.ts';
 
@@ -81,25 +82,44 @@ export class EnsembleAccess extends MemberQueries {
     return parseConfigVersion(result.text());
   }
 
-  /** Without `endpoint`, the session is opened on one of the servers that the user named. */
+  /**
+   * Without `endpoint`, the session is opened on one of the servers that the user named. If a
+   * server refuses root, `work` runs again on the others, which forward writes with root's ids.
+   */
   async withClient<T>(
     endpoint: Endpoint | undefined,
     work: (client: Client) => Promise<T>,
   ): Promise<T> {
-    const server = (endpoint ? [endpoint] : [...this.target.hosts, ...this.moved])
-      .map(formatHostPort)
-      .join();
-    const client = await connectTo(this.command, { ...this.target, server }, TIMEOUT_MS);
+    const { own, hosts, isFixed } = this.target;
+    const first = endpoint ? [endpoint] : [...hosts, ...this.moved];
+    const others = own === undefined ? [] : [...new Set([own, ...hosts])];
+    for (let servers = first; ; ) {
+      try {
+        return await this.inSession(servers, work, servers !== first);
+      } catch (error) {
+        if (!isError(error, 'NoAuth', 'AuthFailed')) throw error;
+        servers = await takeFirstServing(others);
+        if (servers.length > 0) continue;
+        throw isFixed && isError(error, 'NoAuth') ? notSuperUser(first) : error;
+      }
+    }
+  }
+
+  private async inSession<T>(
+    servers: readonly Endpoint[],
+    work: (client: Client) => Promise<T>,
+    needsSync: boolean,
+  ): Promise<T> {
+    const { target } = this;
+    const server = servers.map(formatHostPort).join();
+    const dial = startingAt(
+      servers.find((it) => it === target.own),
+      target.dial,
+    );
+    const client = await connectTo(this.command, { ...target, server, dial }, TIMEOUT_MS);
     try {
+      if (needsSync) await client.sync();
       return await work(client);
-    } catch (error) {
-      if (!this.target.isFixed || !isError(error, 'NoAuth')) throw error;
-      throw new CommandError(
-        `${server} does not accept this board's super-login as the super user`,
-        ExitCode.denied,
-        'Compare the boards with sudo picket doctor; ' +
-          `see ${helpCommand('operate/security#super-user')}`,
-      );
     } finally {
       await client.close();
     }
@@ -114,6 +134,24 @@ export class EnsembleAccess extends MemberQueries {
         'and standaloneEnabled=false',
     );
   }
+}
+
+/** Removes `servers` up to the first that has a leader, and returns that one, if any. */
+async function takeFirstServing(servers: Endpoint[]): Promise<Endpoint[]> {
+  for (let server = servers.shift(); server !== undefined; server = servers.shift()) {
+    const { mode } = await queryEndpoint(server);
+    if (mode !== undefined && mode !== 'standalone') return [server];
+  }
+  return [];
+}
+
+function notSuperUser(servers: readonly Endpoint[]): CommandError {
+  return new CommandError(
+    `${servers.map(formatHostPort).join()} does not accept this board as the super user`,
+    ExitCode.denied,
+    `Run this command with sudo. If you did, upgrade a member and restart its server, or compare ` +
+      `the boards with sudo picket doctor; see ${helpCommand('operate/security#super-user')}`,
+  );
 }
 
 function explainRefusal(error: unknown): never {

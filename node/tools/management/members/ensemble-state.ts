@@ -11,7 +11,6 @@ import { clientAddressOf } from '../../../core/zab/membership/client-address.ts'
 import { sidsWithRole } from '../../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../../core/zab/membership/server-line.ts';
 import type { BrdsResponse } from '../../../server/admin/words/boards.ts';
-import { probePort } from '../../../server/ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../../server/ensemble/query-server.ts';
 import { reportedDomains } from '../../../server/ensemble/reported-members.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -32,10 +31,8 @@ export async function accessEnsemble(
   const { config, command } = board;
   const options = { server: servers && connectString(config, servers) };
   const context = { opensSession: true, isManaging: true, board: boardAccessOf(config) };
-  const target = await resolveCommandTarget(command, options, context);
-  const own = target.hosts[servers?.findIndex(({ sid }) => sid === config.sid) ?? 0];
-  const reserved = withReserve(target, config.dataDir, own);
-  return new EnsembleAccess(command, { ...reserved, isFixed: true });
+  const target = await resolveCommandTarget(command, options, { ...context, members: servers });
+  return new EnsembleAccess(command, { ...target, isFixed: true });
 }
 
 /** Undefined if this board's server does not respond. */
@@ -52,13 +49,8 @@ export async function queryOwnPort({
 }: LocalBoard): Promise<StatusResponse | undefined> {
   const context = { opensSession: false, board: boardAccessOf(config) };
   const target = await resolveCommandTarget(command, {}, context);
-  const [port] = target.hosts;
-  const response = port && (await queryServer(port));
-  if (!port || response?.kind !== 'noResponse' || response.tlsProblem) return response;
-  // Only a port that is full accepts a connection, and closes it without a word. The socket must
-  // not hide any other failure, or `picket config` would keep a change that locks the clients out.
-  const [socket] = withReserve(target, config.dataDir, port).hosts;
-  return socket && (await probePort(port)) === 'open' ? await queryServer(socket) : response;
+  const [endpoint] = withReserve(target, config.dataDir);
+  return endpoint && (await queryServer(endpoint));
 }
 
 /** Waits until this board's server serves, and has all data that a vote needs. */
