@@ -53,7 +53,7 @@ test('the Compose file forms an ensemble that survives the removal of its leader
   assert.match(await get('http://127.0.0.1:8081/'), /<title>/);
   const read = ['picket', 'get', '/lamp', '--server'];
   const readFrom = (network: string, server: string) =>
-    podman.run('run', '--rm', `--network=${network}`, IMAGE, ...read, server);
+    podman.run('run', '--rm', '--no-healthcheck', `--network=${network}`, IMAGE, ...read, server);
   assert.equal(await readFrom('picket_default', 'picket1:2181'), 'on');
   assert.equal(await readFrom('host', '127.0.0.1:2181'), 'on');
   assert.match(await podman.run('exec', leader, 'picket', 'access'), /closed/i);
