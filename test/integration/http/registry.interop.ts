@@ -143,7 +143,8 @@ interopTest(
 );
 
 interopTest('the playbooks do not count self-registrations as data', ['kazoo'], async (t) => {
-  const { ensemble, registryOf } = await startRegistries(1);
+  // The znode with the boards' addresses is no data either.
+  const { ensemble, registryOf } = await startRegistries(1, { config: ['picket.access=closed'] });
   t.after(() => ensemble.stop());
   const { dir } = ensemble.server(1);
   const args = [path.join(PROGRAMS_DIR, 'has_znodes.py'), path.join(dir, 'zoo.cfg')];

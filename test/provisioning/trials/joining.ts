@@ -13,8 +13,7 @@ import { awaitOutput, timed, withInvitation } from '../user-steps.ts';
 
 const WRITE_INTERVAL_MS = 100;
 const PASSWORD = 'correct-horse';
-const READ_SECRETS =
-  'cat /etc/picket/{cluster-key,super-login,jaas.conf,mqtt-password,mqtt-ca.pem}';
+const READ_SECRETS = 'cat /etc/picket/{cluster-key,super-login,mqtt-password,mqtt-ca.pem}';
 
 const site = await Site.start({ boards: 5 });
 const { rig } = site;
@@ -41,6 +40,7 @@ describe('five boards under load', () => {
   it('start with one, which survives a power cut right after init', async () => {
     await Promise.all(rig.boards.map((board) => site.installPackage(board)));
     await first.shAsUser('sudo picket init --no-invite');
+    await first.shAsUser('set -- $SSH_CONNECTION; sudo picket allow $1');
     await cyclePower(first);
     await first.sh(`picket set ${LOAD} ''`);
     await writer.start();
@@ -124,6 +124,7 @@ describe('five boards under load', () => {
     await site.play('site');
     assert.deepEqual(await readSecrets(), secrets);
     await site.assertStage('require', members);
+    await site.runOnAll('grep -x picket.access=closed /etc/picket/zoo.cfg', members);
     writer.assertAllApplied(await site.tree(members));
     const leader = await site.leader(members);
     await awaitOutput(leader, 'picket status', /^Healthy.*automatic, up to 5/s);
@@ -155,8 +156,8 @@ describe('five boards under load', () => {
   });
 });
 
-async function addUser(name: string, boards: readonly Board[]): Promise<void> {
-  await site.runOnAll(`echo ${PASSWORD} | picket user add ${name} --password-file -`, boards);
+async function addUser(name: string, [board]: readonly Board[]): Promise<void> {
+  await board?.sh(`echo ${PASSWORD} | picket user add ${name} --password-file -`);
 }
 
 /** Writes what the options of `init` do, for the next restart. The broker need not run. */
@@ -179,8 +180,8 @@ async function requireLoginsAndBroker(boards: readonly Board[]): Promise<void> {
 
 async function assertEquipped(board: Board, member: Board): Promise<void> {
   const script = `${READ_SECRETS}; cd /etc/picket; cat backup.env
-    stat -c '%n %U:%G %a' jaas.conf mqtt-* super-login /var/backups/picket
-    grep -E '^(enforce|picket.mqtt)' zoo.cfg | sort
+    stat -c '%n %U:%G %a' mqtt-* super-login /var/backups/picket
+    grep -E '^(enforce|picket.mqtt|picket.access)' zoo.cfg | sort
     systemctl is-enabled picket-backup.timer; systemctl is-active picket-backup.timer`;
   assert.equal(await board.sh(script), await member.sh(script));
   await board.sh('ls /var/backups/picket/*.backup');

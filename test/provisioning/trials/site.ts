@@ -31,7 +31,9 @@ test('the new ensemble has daily backups, which a second run keeps', async () =>
     ls /var/backups/picket/*.backup; test ! -e /etc/picket/backups-pending`);
 });
 
-test('the ensemble is closed, and admits only the control node', async () => {
+test('it is closed to all but the control node, and refuses an open broker', async () => {
+  const broker = ['-e', 'picket_mqtt_url=mqtt://board1:1883'];
+  await site.assertRefused(/no login at the MQTT broker/, 'site', ...broker);
   await site.runOnAll('grep -x picket.access=closed /etc/picket/zoo.cfg');
   assert.equal((await readList('allow')).length, 1);
 });
