@@ -170,7 +170,9 @@ class LoginTransport extends EventEmitter implements Transport {
     const login = `the SASL login of ${JSON.stringify(user)}`;
     const challenge = received ?? (await this.#exchangeToken(new Uint8Array()));
     if (challenge === null) {
-      const remedy = 'it needs a JAAS file, and ZooKeeper 3.9 also fips-mode=false';
+      const remedy =
+        'add a user on any board with sudo picket user add NAME. ' +
+        'ZooKeeper needs a JAAS file, and 3.9 also fips-mode=false';
       throw new LoginError(`${this.#server} does not offer SASL DIGEST-MD5; ${remedy}`);
     }
     try {

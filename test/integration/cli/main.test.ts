@@ -110,6 +110,12 @@ test('no usage error repeats what may be a secret', async () => {
   }
 });
 
+test('an empty variable counts as unset', async () => {
+  const args = ['get', '/', '--sasl-file', '/nowhere'];
+  const { stderr } = await runPicket(args, { env: { PICKET_SERVER: '', PICKET_CA_FILE: ' ' } });
+  assert.match(stderr, /^picket get: --sasl-file: /);
+});
+
 test('cli parses its own single-dash options', async () => {
   const { code, stdout, stderr } = await runPicket([
     'cli',

@@ -137,5 +137,9 @@ async function assertRequiresLogin(board: SetupBoard): Promise<void> {
     return runPicket(['ls', '/', '--server', `127.0.0.1:${board.clientPort}`, option, file]);
   };
   assertExit(await list('--sasl-file', `admin:${PASSWORD}`), ExitCode.ok, /kept/);
-  assertExit(await list('--login-file', 'invented:login'), ExitCode.denied, /--sasl-file/);
+  assertExit(
+    await list('--login-file', 'invented:login'),
+    ExitCode.denied,
+    /this login|--sasl-file/,
+  );
 }

@@ -1,10 +1,12 @@
-/** The library against a closed ensemble, for whose servers loopback is another machine. */
+/** The library and the commands against a closed ensemble, for whose servers loopback is another machine. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../../node/client/library/index.ts';
 import { RefusedError } from '../../../node/client/session/client-error.ts';
 import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { LocalEnsemble, type LocalServer } from '../../helpers/servers/local-ensemble.ts';
 import { eventually } from '../../helpers/system/processes.ts';
@@ -27,6 +29,23 @@ test('connect fails with the remedy, unless a login or another server admits', a
     await using client = await connect(names);
     assert.equal(client.server, `127.0.0.1:${server.clientPort}`);
     setListed([server], false);
+  }
+});
+
+test('the commands print the remedy once, and exit as for any denial', async (t) => {
+  const { names } = await startClosed(t, 3);
+  const { denied, wrapperFailed } = ExitCode;
+  const commands = {
+    'get /': denied,
+    bench: denied,
+    'lock /a -- true': wrapperFailed,
+    'cli ls /': 1,
+  };
+  for (const [line, exitCode] of Object.entries(commands)) {
+    const { code, stderr } = await runPicket(line.split(' '), { env: { PICKET_SERVER: names } });
+    assert.equal(code, exitCode, stderr);
+    assert.match(stderr.trim(), ALLOW);
+    assert.equal(stderr.match(/picket allow/g)?.length, 1, stderr);
   }
 });
 

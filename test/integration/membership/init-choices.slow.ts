@@ -40,19 +40,26 @@ test('joining boards inherit the choices and secrets, and leave deletes them', a
   assert.match(program.output, /keep their passwords: ann.*user and broker passwords/s);
   assert.doesNotMatch(program.output, /Stopping|reusing/);
   const others = `Other { ${MODULE} token="unrelated"; };\n`;
-  const added = a.read('jaas.conf').replace('user_ann', '"user_b@x"="q\\"x" user_ann');
-  fs.writeFileSync(a.path('jaas.conf'), added + others);
+  assert.doesNotMatch(fs.readdirSync(a.dir).join(), /jaas/);
+  // An ensemble from an earlier release has its users in such a file.
+  fs.writeFileSync(a.path('jaas.conf'), `Server { ${MODULE} "user_b@x"="q\\"x"; };\n${others}`);
+  a.set(`picket.sasl.jaasFile=${a.path('jaas.conf')}`);
   const second = await b.succeeds(`${join} --domain power=UPS1`, /localhost .* loopback/);
   const similar = /power=UPS1 of server 2 and power=ups1 of server 1 count as two/;
   assert.match(second, similar);
-  const users = { ann: password, 'b@x': 'q"x' };
+  const users = { 'b@x': 'q"x' };
   assert.deepEqual(usersOf(b.path('jaas.conf')), users);
   assert.doesNotMatch(b.read('jaas.conf'), /unrelated/);
   assert.equal(b.read('mqtt-password'), 'broker secret\n');
   assert.equal(b.read('mqtt-ca.pem').replace(/\s/g, ''), ca.replace(/\s/g, ''));
   for (const name of ['jaas.conf', 'mqtt-password'])
     assert.equal(fs.statSync(b.path(name)).mode & 0o27, 0);
-  for (const line of ['picket.mqtt.catchUp=true', 'picket.mqtt.locks=true', 'picket.page=read'])
+  for (const line of [
+    'picket.mqtt.catchUp=true',
+    'picket.mqtt.locks=true',
+    'picket.page=read',
+    'picket.access=closed',
+  ])
     assert.ok(b.read().includes(`\n${line}\n`), line);
   assert.ok(!b.read().includes(a.dir));
 
@@ -79,8 +86,43 @@ test('joining boards inherit the choices and secrets, and leave deletes them', a
   fs.writeFileSync(b.path('mqtt-password.1'), 'from picket config set');
   await b.succeeds('leave --force', /MQTT is turned off.*users are deleted/s);
   assert.deepEqual(fs.readdirSync(b.dir), ['data', 'zoo.cfg']);
-  assert.doesNotMatch(b.read(), /^(picket\.(mqtt|sasl|page)|enforce)/m);
+  assert.doesNotMatch(b.read(), /^(picket\.(mqtt|sasl|page|access)|enforce)/m);
   await b.succeeds('init --no-invite', /earlier ensemble required logins/);
+});
+
+test('init closes only a new ensemble, and join takes its mode', async () => {
+  const [a, b, c] = await threeBoards();
+  const [closed, open] = [
+    /Only programs on the boards .* allow ADDRESS/,
+    /Any machine may connect/,
+  ];
+  const modeOf = (board: SetupBoard) =>
+    board
+      .read()
+      .match(/^(picket\.access|enforce).*/gm)
+      ?.join();
+  await a.succeeds('init --no-invite --mqtt mqtt://127.0.0.1:1 --mqtt-public', closed);
+  assert.match(a.read(), /^picket\.mqtt\.public=true$/m);
+  await a.succeeds('init --no-invite', closed);
+  b.set('picket.access=open');
+  await b.succeeds((await a.invite()).join, /can read a secret in the arguments/);
+  assert.equal(modeOf(b), 'picket.access=closed');
+
+  await c.startServer().waitFor(/picket is up/);
+  await c.write('/old');
+  await c.server?.stop('SIGTERM');
+  await c.succeeds('init --no-invite', open);
+  await b.succeeds('leave --force');
+  assert.doesNotMatch(b.read(), /^picket\.(access|mqtt\.public)/m);
+  await b.succeeds('init --no-invite --open', open);
+  const { program, printed } = await b.invite('init');
+  assert.match(program.output, open);
+
+  await c.succeeds('leave --force');
+  c.set('picket.access=closed', 'enforce.auth.enabled=true', 'enforce.auth.schemes=sasl');
+  const [, secret = '', line = ''] = /^echo (\w+) \| .* (join .*)/.exec(printed) ?? [];
+  assert.doesNotMatch(await c.succeeds(line, /Joined/, { input: `${secret}\n` }), /arguments/);
+  assert.equal(modeOf(c), undefined);
 });
 
 test('init refuses bad options and quoted values, and names leftover secrets', async () => {
@@ -93,6 +135,8 @@ test('init refuses bad options and quoted values, and names leftover secrets', a
     [`--mqtt mqtt://u:${'a'.repeat(32)}@127.0.0.1`, /must not contain credentials/],
     [`--mqtt mqtts://127.0.0.1 --mqtt-ca-file ${board.file}`, /must be a PEM file/],
     ['--require-login super', /reserved/],
+    ['--mqtt mqtt://127.0.0.1:1', /has no login.*--mqtt-username NAME.*--mqtt-public/s],
+    ['--open --require-login', /cannot be used with/],
     ['--web-ui on', /off, local, read/],
   ];
   for (const [options, pattern] of refused)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
+import { connect } from '../../../node/client/library/index.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { planUnattended, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
@@ -24,8 +25,10 @@ test('blank boards form an ensemble in any order, and a reflashed one founds non
   assertExit(await first.awaitExit(TIMEOUT_MS), 0, /all boards have joined.*Tolerates 1 failure/s);
   for (const program of [second, third])
     assertExit(await program.awaitExit(TIMEOUT_MS), 0, /Joined as server [23]/);
-  const [, password = ''] = /user_admin="(.+?)"/.exec(c.read('jaas.conf')) ?? [];
-  assert.ok(first.output.includes(`password of admin is in ${a.path('jaas.conf')}`));
+  const [user = '', password = ''] = a.read('first-login').trim().split(':');
+  assert.ok(first.output.includes(`password of admin is in ${a.path('first-login')}`));
+  assert.equal(fs.statSync(a.path('first-login')).mode & 0o77, 0);
+  await (await connect(`127.0.0.1:${c.clientPort}`, { sasl: { user, password } })).close();
   const output = [first, second, third, a.server, b.server].map((it) => it?.output).join();
   assert.ok(!output.includes(secret) && !output.includes(password));
 
@@ -143,16 +146,16 @@ test('a wrong or malformed secret, and options that do not fit, get an error', a
   await a.refuses(wrong.init, ExitCode.conflict, /has data already.* omit --unattended/);
 });
 
-test('init with a secret file prints no secret, and warns about a guessable one', async () => {
+test('init with a secret file prints no secret, and refuses a guessable one', async () => {
   const [a, b] = [await SetupBoard.create(), await SetupBoard.create()];
-  const { file, port, join } = await planUnattended(2);
-  fs.writeFileSync(file, '0123456789abcdef'.repeat(2));
+  const { file, secret, port, join } = await planUnattended(2);
+  fs.writeFileSync(`${file}.0`, '0'.repeat(32));
+  await a.refuses(`init --secret-file ${file}.0`, ExitCode.invalidInvocation, /others can guess/);
   const joined = b.succeeds(join, /Joined as server 2/);
   const program = a.start(`init --secret-file ${file} --port ${port}`);
   await joined;
   assert.equal((await program.stop('SIGINT')).code, 0);
-  assert.match(program.output, /has a secret that others can guess/);
-  assert.doesNotMatch(program.output, /0123456789abcdef/);
+  assert.ok(!program.output.includes(secret));
 });
 
 test('join waits for an address that the board does not have yet', async () => {

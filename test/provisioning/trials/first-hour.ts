@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { blocksOf, patternOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { type Program, run } from '../../helpers/system/processes.ts';
@@ -58,6 +59,9 @@ describe('the first hour', () => {
       );
       await second.shAsUser(command);
       assert.match(await second.sh('picket doctor'), /2 participants: .* tolerates no/);
+      const log = await second.sh('journalctl -t sudo');
+      assert.match(log, /picket join/);
+      assert.ok(!log.includes(`${command.split(' ')[1]}`), 'sudo has logged the secret');
       assertPrinted('picket join', await third.shAsUser(command));
     });
     assertPrinted('picket init', printed);
@@ -131,9 +135,18 @@ print(server.accept()[0].recv(99))'`,
     assert.match(await third.shAsUser(typed('picket bench')), /^write +[1-9]/m);
   });
 
-  it('runs the lab', async (t) => {
+  it('refuses the computer, and prints the command that admits it', async () => {
     await site.installPackage(computer);
-    const lab = computer.openTerminal(`npx() { "$@"; }\n${typed('lab run')}`);
+    const { output, code } = await computer.openTerminal(labScript()).awaitExit(WAIT_MS);
+    const commands = output.match(/sudo picket allow [\d.]+/g) ?? [];
+    assert.deepEqual([commands.length, code], [2, ExitCode.denied], output);
+    await third.shAsUser(
+      typed('picket allow').replace(/^sudo picket allow \S+$/, `${commands[0]}`),
+    );
+  });
+
+  it('runs the lab', async (t) => {
+    const lab = computer.openTerminal(labScript());
     t.after(() => lab.stop());
     const [, number] = await lab.waitFor(/Unplug .*?board(\d)/);
     const leader = rig.board(Number(number));
@@ -155,6 +168,10 @@ function typed(words: string, offset = 0): string {
   assert.ok(index >= 0 && block, `the page has no block with "${words}"`);
   unusedBlocks.delete(block);
   return block.text.trimEnd();
+}
+
+function labScript(): string {
+  return `npx() { "$@"; }\n${typed('lab run')}`;
 }
 
 function assertPrinted(words: string, output: string): void {

@@ -38,7 +38,10 @@ describe('undoing mistakes', () => {
     await first.sh(`apt-get install -y --no-install-recommends mosquitto mosquitto-clients
       printf 'listener 1883\\nallow_anonymous true\\n' >/etc/mosquitto/conf.d/network.conf
       systemctl restart mosquitto`);
-    await join('sudo picket init --require-login --mqtt mqtt://board1.local', [second, third]);
+    await join('sudo picket init --require-login --mqtt mqtt://board1.local --mqtt-public', [
+      second,
+      third,
+    ]);
     await site.runOnAll(`echo '${PASSWORD}' | picket user add app --password-file -`, members);
     await cli(`create /house '' ${ACL}
       create /house/camera '' ${ACL}

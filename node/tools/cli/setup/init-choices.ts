@@ -1,57 +1,50 @@
-/** The options of `picket init` that choose the broker, the web UI and required logins. */
+/** The options of `picket init` that choose the broker, the web UI and who may connect. */
 import fs from 'node:fs';
 import process from 'node:process';
 import { findUrlMistake } from '../../../common/config/keys/key-formats.ts';
-import { readConfigText } from '../../../common/config/load-config.ts';
-import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
+import { CA_FILE_KEY } from '../../../common/config/keys/mqtt-tls-keys.ts';
 import {
-  checkUserName,
-  generatePassword,
-  jaasFileOf,
-  readUsers,
-} from '../../management/board/board-users.ts';
-import type { LocalBoard } from '../../management/board/local-board.ts';
+  type ConfigReadResult,
+  readConfig,
+  readConfigText,
+} from '../../../common/config/load-config.ts';
+import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
+import { escapePropertyValue } from '../../../common/formats/property-value.ts';
+import type { LocalBoard, Values } from '../../management/board/local-board.ts';
+import { isClosedByKeys, refuseOpenBroker } from '../../management/checks/open-broker.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
 import { readPassword } from '../common/password-input.ts';
+import { type AccessOptions, planAccess } from './init-access.ts';
 import { type FilePlan, planFiles, readCertificates } from './shared-files.ts';
 
-export interface ChoiceOptions {
+export interface ChoiceOptions extends AccessOptions {
   readonly mqtt?: string;
   readonly mqttUsername?: string;
   readonly mqttPasswordFile?: string;
   readonly mqttCaFile?: string;
+  readonly mqttPublic?: boolean;
   readonly webUi?: string;
-  readonly requireLogin?: string | true;
-  readonly unattended?: boolean;
 }
-
-export interface Choices extends FilePlan {
-  /** For the user. They may contain a new password. */
-  readonly lines: readonly string[];
-}
-
-const FIRST_USER = 'admin';
 
 /** An option that is left out keeps what zoo.cfg has, so that `init` can be repeated. */
-export async function readChoices(board: LocalBoard, options: ChoiceOptions): Promise<Choices> {
-  const { mqtt, mqttUsername, mqttCaFile, webUi, requireLogin } = options;
+export async function readChoices(board: LocalBoard, options: ChoiceOptions): Promise<FilePlan> {
+  const { mqtt, mqttUsername, mqttCaFile, mqttPublic, webUi } = options;
   const { config, settings } = board.read();
   const mistake = findUrlMistake(mqtt ?? '');
   if (mistake !== undefined) throw new CommandError(`--mqtt ${mistake}`);
-  const needsBroker = (mqttUsername ?? options.mqttPasswordFile ?? mqttCaFile) !== undefined;
+  const needsBroker =
+    (mqttUsername ?? options.mqttPasswordFile ?? mqttCaFile ?? mqttPublic) !== undefined;
   if (needsBroker && (mqtt ?? config.mqtt) === undefined)
-    throw new CommandError("the broker's login and CA need --mqtt URL");
+    throw new CommandError('the options for the broker need --mqtt URL');
   const brokerCa = mqttCaFile === undefined ? undefined : readCertificates(mqttCaFile);
   if (mqttCaFile !== undefined && brokerCa === undefined)
     throw new CommandError(
       `--mqtt-ca-file: ${mqttCaFile} must be a PEM file of up to 32 KiB with the CA's certificate`,
     );
-  const { users, lines = [] } =
-    requireLogin === undefined ? {} : planUsers(board, requireLogin, options);
+  const access = planAccess(board, options);
   const brokerPassword = await readBrokerPassword(board, options);
-  const plan = planFiles(board, { users, brokerPassword, brokerCa }, config.sasl.serverSection);
-  const hasX509 = config.logins.requiredSchemes.includes('x509');
+  const plan = planFiles(board, { brokerPassword, brokerCa }, config.sasl.serverSection);
   const values = {
     ...(mqtt !== undefined && {
       'picket.mqtt.url': mqtt,
@@ -60,45 +53,37 @@ export async function readChoices(board: LocalBoard, options: ChoiceOptions): Pr
     }),
     ...(mqttUsername !== undefined && { 'picket.mqtt.username': mqttUsername }),
     ...(webUi !== undefined && { 'picket.page': webUi }),
-    ...(users && {
-      'enforce.auth.enabled': 'true',
-      'enforce.auth.schemes': hasX509 ? 'sasl,x509' : 'sasl',
-    }),
+    ...(mqttPublic && { 'picket.mqtt.public': 'true' }),
+    ...access,
     ...plan.values,
   };
+  // The CA has not been copied to its place yet.
+  const { config: planned, findings } = previewConfig(board, {
+    ...values,
+    ...(mqttCaFile && { [CA_FILE_KEY]: mqttCaFile }),
+  });
+  const isChanged = mqtt !== undefined || needsBroker || 'picket.access' in access;
+  // An invalid URL has its own error later, and may contain a password.
+  const isValid = !findings.problems.some(({ key }) => key === 'picket.mqtt.url');
+  const remedies = { login: 'add --mqtt-username NAME', public: 'add --mqtt-public' };
+  if (isChanged && isValid && !options.open && isClosedByKeys(planned))
+    await refuseOpenBroker(planned.mqtt, remedies);
   const hadLogins = /^# Before picket leave: \s*(enforce\.auth|sessionRequire)/m.test(
     readConfigText(board.file),
   );
-  if (hadLogins && users === undefined && config.logins.requiredSchemes.length === 0)
+  if (hadLogins && planned.logins.requiredSchemes.length === 0)
     warn(
       "this board's earlier ensemble required logins, and this one does not; add --require-login",
     );
-  return { values, files: plan.files, lines };
+  return { values, files: plan.files };
 }
 
-function planUsers(
-  board: LocalBoard,
-  option: string | true,
-  { unattended }: ChoiceOptions,
-): { users?: [string, string][]; lines?: string[] } {
-  const existing = readUsers(board);
-  const users = [...existing];
-  if (option === true ? existing.size > 0 : existing.has(option)) {
-    const names = [...existing.keys()].join(', ');
-    return { users, lines: [`Logins are required. These users keep their passwords: ${names}.`] };
-  }
-  const user = option === true ? FIRST_USER : option;
-  checkUserName(user);
-  const password = generatePassword();
-  // The output of an unattended command goes into a log.
-  const lines = unattended
-    ? [`Logins are required. The password of ${user} is in ${jaasFileOf(board)}.`]
-    : [
-        'Logins are required. This password is shown only once:',
-        `  user      ${user}`,
-        `  password  ${password}`,
-      ];
-  return { users: [[user, password], ...users], lines };
+/** A later line overrides an earlier one. */
+function previewConfig({ file }: LocalBoard, values: Values): ConfigReadResult {
+  const lines = Object.entries(values).flatMap(([key, value]) =>
+    value === null ? [] : `${key}=${escapePropertyValue(value)}`,
+  );
+  return readConfig([readConfigText(file), '', ...lines].join('\n'), { file });
 }
 
 async function readBrokerPassword(

@@ -33,10 +33,12 @@ import {
 } from '../../management/members/ensemble-state.ts';
 import { turnOnBackups } from './daily-backups.ts';
 import { awaitBlankBoards } from './founding.ts';
-import { type ChoiceOptions, type Choices, readChoices } from './init-choices.ts';
+import { applyAccess } from './init-access.ts';
+import { type ChoiceOptions, readChoices } from './init-choices.ts';
 import { readChosenSecret } from './invitation-argument.ts';
 import { type InviteOptions, invite } from './invite-command.ts';
 import { checkDomainOption, requireLiteralValues, runSetup } from './setup-run.ts';
+import type { FilePlan } from './shared-files.ts';
 import { keepTrying, runUnattended } from './unattended.ts';
 
 export interface InitOptions extends InviteOptions, ChoiceOptions {
@@ -63,7 +65,7 @@ export function runInit(options: InitOptions): Promise<number> {
     const secret = secretFile === undefined ? undefined : readChosenSecret(secretFile);
     const plan = await planInstallation(board, options);
     await install(board, plan, await readChoices(board, options));
-    await serve(board, options.wait);
+    await serve(board, options, options.wait);
     const notes = plan.isFounder ? [NEW_ENSEMBLE_NOTE] : [];
     if (options.invite) await invite(board, options, { secret, notes });
     else for (const note of notes) print(note);
@@ -95,13 +97,12 @@ function runInitUnattended(options: InitOptions): Promise<number> {
       await install(board, await planInstallation(board, options, address), choices);
     }
     // After a power cut, the quorum may need a board that is still off.
-    await serve(board, Math.max(options.wait, isResumed ? options.for : 0));
+    await serve(board, options, Math.max(options.wait, isResumed ? options.for : 0));
     await invite(board, options, { secret, boards });
   });
 }
 
-async function install(board: LocalBoard, plan: Plan, choices: Choices): Promise<void> {
-  const { values, files, lines } = choices;
+async function install(board: LocalBoard, plan: Plan, { values, files }: FilePlan): Promise<void> {
   const installation = { ...plan, values: { ...plan.values, ...values }, files };
   const edit = await board.prepare(installation);
   warnAboutLeftovers(board);
@@ -110,18 +111,17 @@ async function install(board: LocalBoard, plan: Plan, choices: Choices): Promise
     return bytes === undefined || decodeSecret(bytes) !== text;
   });
   if (hasNewFiles || edit.addedLines.length + edit.removedKeys.length > 0) await stopServer(board);
-  // Before it is stored, so that an interruption cannot leave a password that nobody knows.
-  if (lines.length > 0) print(...lines);
   if (!isRunning(board)) board.install(installation, edit);
 }
 
-async function serve(board: LocalBoard, waitMs: number): Promise<void> {
+async function serve(board: LocalBoard, options: InitOptions, waitMs: number): Promise<void> {
   await startServer(board);
   await awaitOwnServer(board, waitMs);
   print(
     `Serving as server ${board.config.sid}.`,
     ...(await summarize(board, await accessEnsemble(board))),
   );
+  await applyAccess(board, options);
   await turnOnBackups(board);
 }
 

@@ -47,7 +47,7 @@ import { readInvitation } from './invitation-argument.ts';
 import { STEP_TIMEOUT_MS } from './limits.ts';
 import { decodeOffer, type JoinerMembership, type JoinRequest } from './messages.ts';
 import { checkDomainOption, requireLiteralValues, retryChange, runSetup } from './setup-run.ts';
-import { planInheritedFiles } from './shared-files.ts';
+import { planInheritedFiles, withoutAccessKeys } from './shared-files.ts';
 import { adoptSharedKeys } from './shared-keys.ts';
 
 export interface JoinOptions {
@@ -223,6 +223,7 @@ async function install(
   const { files, values: paths } = planInheritedFiles(board, offer.files, section);
   const values = {
     ...(isNew && board.withoutKeysOfIds),
+    ...withoutAccessKeys(),
     ...shared,
     ...paths,
     'picket.cluster.secondKeyFile': null,

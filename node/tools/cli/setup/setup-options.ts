@@ -27,6 +27,7 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
     .option('--mqtt-username <name>', 'the login at the broker; asks for its password')
     .option('--mqtt-password-file <file>', 'read that password from this file; - is standard input')
     .option('--mqtt-ca-file <file>', "the CA of the broker's certificate, as PEM")
+    .option('--mqtt-public', 'accept a broker that lets anyone read the data')
     .addOption(
       new Option('--web-ui <mode>', 'read and write open the web UI to the network').choices([
         'off',
@@ -35,6 +36,7 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
         'write',
       ]),
     )
+    .addOption(new Option('--open', 'let any machine connect').conflicts('requireLogin'))
     .option('--require-login [name]', 'require logins, and add this first user (default: admin)')
     .addHelpText('after', unattended)
     .option('--no-invite', 'exit once the server is serving')

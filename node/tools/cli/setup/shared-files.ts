@@ -1,6 +1,6 @@
 /**
- * The users, and the broker's password and CA. `init` writes their files, and an invitation
- * carries their contents. Each board chooses its own paths.
+ * The users of a JAAS file, and the broker's password and CA. An invitation carries their
+ * contents, and each board chooses its own paths.
  */
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
@@ -14,6 +14,7 @@ import { readFileBytes, readTextFile } from '../../../common/config/text-file.ts
 import { attempt } from '../../../common/formats/optional-files.ts';
 import { JAAS_HEADING, jaasFileOf, readUsers } from '../../management/board/board-users.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
+import { isClosedByKeys } from '../../management/checks/open-broker.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { print, warn } from '../../management/command/report.ts';
 import { secretFileOf } from '../../management/connection/client-logins.ts';
@@ -40,6 +41,18 @@ const BROKER_FILES = [
 /** A bundle of public CAs does not fit into an offer, and every board has it anyway. */
 const CA_BYTES_MAX = 32 * 1024;
 const LOGIN_KEYS = ['enforce.auth.enabled', 'enforce.auth.schemes', 'sessionRequireClientSASLAuth'];
+/** They decide who gets the data, so none may pass from one ensemble to the next. */
+const ACCESS_KEYS = ['picket.access', 'picket.access.founding', 'picket.mqtt.public'];
+
+/** Where `init --unattended` puts the first user's password. */
+export function firstLoginFileOf({ file }: LocalBoard): string {
+  return secretFileOf(file, 'first-login');
+}
+
+/** For `join`: removes this board's own settings. Those of the inviter then override these. */
+export function withoutAccessKeys(): Values {
+  return Object.fromEntries([...ACCESS_KEYS, ...LOGIN_KEYS, JAAS_FILE_KEY].map((it) => [it, null]));
+}
 
 export function readSharedFiles(board: LocalBoard): SharedFiles {
   const { config, settings } = board.read();
@@ -133,12 +146,12 @@ export function planFileRemoval(board: LocalBoard): { files: string[]; values: V
   ].filter((it) => defaults.includes(it.replace(/\.\d+$/, '')));
   const jaasFile = jaasFileOf(board);
   const isOwnJaas = attempt(() => readJaasText(jaasFile).startsWith(JAAS_HEADING));
-  const files = [...brokerFiles, ...(isOwnJaas ? [jaasFile] : [])];
+  const files = [...brokerFiles, firstLoginFileOf(board), ...(isOwnJaas ? [jaasFile] : [])];
   for (const file of [config.mqtt?.passwordFile, config.sasl.jaasFile]) {
     if (file !== undefined && !files.includes(file))
       print(`Delete ${file} yourself, unless you still need its passwords.`);
   }
-  const keys: string[] = [];
+  const keys = [...ACCESS_KEYS];
   if (BROKER_FILES.some(([, key]) => brokerFiles.includes(settings.text(key) ?? ''))) {
     keys.push(
       ...Array.from(settings.entries(), ([key]) => key).filter((it) =>
@@ -147,11 +160,16 @@ export function planFileRemoval(board: LocalBoard): { files: string[]; values: V
     );
     print("MQTT is turned off, and the broker's files are deleted.");
   }
-  if (isOwnJaas && config.sasl.jaasFile !== undefined) {
-    // A web UI on the network would be open to everyone then.
-    keys.push(JAAS_FILE_KEY, 'picket.page');
+  const { jaasFile: namedFile } = config.sasl;
+  if (isOwnJaas) keys.push(JAAS_FILE_KEY);
+  // The other users are set aside with the data.
+  if (isOwnJaas || namedFile === undefined) {
     if (config.logins.requiredSchemes.join() === 'sasl') keys.push(...LOGIN_KEYS);
-    print('The users are deleted, and the web UI is local again.');
+    // A web UI on the network could be open to everyone then.
+    if (isClosedByKeys(config) || namedFile !== undefined) {
+      keys.push('picket.page');
+      print('The users are deleted, and the web UI is local again.');
+    }
   }
   return { files, values: Object.fromEntries(keys.map((key) => [key, null])) };
 }
