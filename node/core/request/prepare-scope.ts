@@ -144,6 +144,15 @@ export class PrepareScope {
     return (isReceipt || !this.isClosed) && this.isAllowed(acl, perm);
   }
 
+  /**
+   * In a closed ensemble, only the super user deletes a znode that has a quota. Anyone could
+   * otherwise replace an empty private subtree through an open parent.
+   */
+  isProtectedRoot(path: string): boolean {
+    if (this.tree.quotas.rootOf(path) !== path || this.options.skipAcl) return false;
+    return this.isClosed && !isSuperUser(this.context.ids);
+  }
+
   /** The ACL of a new znode, given the placeholder or the fixed ACL of its request. */
   childAcl(requested: AclList, parentAcl: AclList): AclList | ErrorCode {
     const isAsked = isInherited(requested);

@@ -138,6 +138,7 @@ function prepareDelete(scope: PrepareScope, request: DeleteRequest): SingleTxn {
   if (node === null) return errorTxn(ErrorCode.noNode);
   if (!matchesVersion(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
   if (node.numChildren > 0) return errorTxn(ErrorCode.notEmpty);
+  if (scope.isProtectedRoot(path)) return errorTxn(ErrorCode.noAuth);
   overlay.set(context.zxid, parentPath, { ...viewOf(parent), numChildren: parent.numChildren - 1 });
   overlay.set(context.zxid, path, null);
   scope.recordGrowth(path, -node.dataLength, -1);

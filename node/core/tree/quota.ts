@@ -43,6 +43,26 @@ export interface QuotaExcess {
   readonly isHard: boolean;
 }
 
+export const NO_LIMITS: QuotaNumbers = {
+  count: -1,
+  bytes: -1,
+  countHardLimit: -1,
+  byteHardLimit: -1,
+};
+
+/** The paths of the znodes that hold the quota of `path`. */
+export function quotaZnodesOf(path: string): Record<'directory' | 'limits' | 'stats', string> {
+  const directory = QUOTA_ROOT + path;
+  return { directory, limits: directory + LIMITS, stats: directory + STATS };
+}
+
+/** The extra `=` before the `;` hides the hard limits from servers that do not support them. */
+export function formatLimits(limits: QuotaNumbers): string {
+  const { count, bytes, byteHardLimit, countHardLimit } = limits;
+  const hard = `byteHardLimit=${byteHardLimit};countHardLimit=${countHardLimit}`;
+  return `count=${count},bytes=${bytes}=;${hard}`;
+}
+
 export class Quotas {
   private readonly tree: QuotaTree;
   private readonly quotaPaths = new PathTrie();

@@ -22,6 +22,7 @@ import type { Znode } from '../../core/tree/table/znode.ts';
 import type { TxnResult } from '../../core/tree/txn-result.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { AppliedTxn, ChangeRecorder } from '../../storage/replica/replica.ts';
+import { loginsOf } from './authentication.ts';
 
 export interface AuditedClient {
   readonly id: SessionId;
@@ -206,7 +207,8 @@ export class AuditLog implements ChangeRecorder {
  * The field `user` has names only, as in ZooKeeper. A digest user can take any name, including a
  * SASL user's, so the field `ids` lists each one as `scheme:name`.
  */
-function describeIds(ids: Ids): Fields {
+function describeIds(all: Ids): Fields {
+  const ids = loginsOf(all);
   const nameOf = (id: Id): string => truncate(splitSecret(id)[0]);
   const users = ids.filter(({ scheme }) => scheme !== 'super');
   return {

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { LoginConfig } from '../../common/config/keys/login-keys.ts';
 import { LIMITS } from '../../core/limits.ts';
 import type { AuthRequest, Ids } from '../../core/request/requests.ts';
-import type { Id } from '../../core/tree/acl/acl.ts';
+import { BOARDS_ID, type Id } from '../../core/tree/acl/acl.ts';
 
 export interface AuthenticationOptions {
   /** The algorithm's Node.js name; null if the `digest` scheme is disabled. */
@@ -44,6 +44,11 @@ export function idsOfVerified(scheme: 'sasl' | 'x509', id: string, logins: Login
 /** The SASL user named `super` is privileged too, because it matches every `sasl` ACL entry. */
 export function isPrivilegedId({ scheme, id }: Id): boolean {
   return scheme === 'super' || (scheme === 'sasl' && id === 'super');
+}
+
+/** The ids that `whoAmI` and the audit log show, which are those that ZooKeeper has. */
+export function loginsOf(ids: Ids): Ids {
+  return ids.filter(({ scheme }) => scheme !== BOARDS_ID.scheme);
 }
 
 export function meetsRequiredSchemes(ids: Ids, { requiredSchemes }: LoginConfig): boolean {

@@ -1,7 +1,7 @@
 /** Checks ACLs against a connection's authenticated ids, and validates submitted ACLs. */
 import { ErrorCode } from '../../request/error-code.ts';
 import type { Ids } from '../../request/requests.ts';
-import { type Acl, type AclList, type Id, OPEN_ACL_UNSAFE } from './acl.ts';
+import { type Acl, type AclList, BOARDS_ID, type Id, OPEN_ACL_UNSAFE } from './acl.ts';
 import { grantedPermissions } from './acl-grants.ts';
 import { rangeBits } from './ip-match.ts';
 import { isX500Name } from './x500-name.ts';
@@ -70,12 +70,20 @@ export function maskDigest(acl: AclList): AclList {
 }
 
 /** These schemes describe a location or a privilege, not an authenticated identity. */
-const UNAUTHENTICATED_SCHEMES: ReadonlySet<string> = new Set(['ip', 'world', 'auth', 'super']);
+const UNAUTHENTICATED_SCHEMES: ReadonlySet<string> = new Set([
+  'ip',
+  'world',
+  'auth',
+  'super',
+  BOARDS_ID.scheme,
+]);
 
 export function isValidId({ scheme, id }: Id): boolean {
   switch (scheme) {
     case 'world':
       return id === 'anyone';
+    case BOARDS_ID.scheme:
+      return id === BOARDS_ID.id;
     case 'ip':
       return rangeBits(id) !== null;
     case 'digest':

@@ -46,6 +46,7 @@ import { CONFIG_PATH } from '../../../core/tree/special-znodes.ts';
 import { type ChildNames, statOf, type Znode } from '../../../core/tree/table/znode.ts';
 import type { Watcher } from '../../../core/tree/watches/watches.ts';
 import type { Replica } from '../../../storage/replica/replica.ts';
+import { loginsOf } from '../authentication.ts';
 
 export interface Reader {
   readonly replica: Replica;
@@ -101,7 +102,7 @@ export function serveRead(
       return writeIntReply(writer, xid, tree.lastZxid, count);
     }
     case OpCode.whoAmI:
-      return writeWhoAmIReply(writer, xid, tree.lastZxid, reader.ids.map(stripSecret));
+      return writeWhoAmIReply(writer, xid, tree.lastZxid, loginsOf(reader.ids).map(stripSecret));
     case OpCode.addWatch:
     case OpCode.removeWatches:
     case OpCode.checkWatches:

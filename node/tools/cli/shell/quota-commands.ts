@@ -5,7 +5,12 @@
 import { hasCode } from '../../../client/session/client-error.ts';
 import type { ZooKeeperClient } from '../../../client/session/zookeeper-client.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
-import { parseQuota, type QuotaNumbers } from '../../../core/tree/quota.ts';
+import {
+  formatLimits,
+  NO_LIMITS,
+  parseQuota,
+  type QuotaNumbers,
+} from '../../../core/tree/quota.ts';
 import { CliError } from './cli-error.ts';
 import type { Command, CommandContext } from './command.ts';
 import type { Flags } from './flags.ts';
@@ -15,7 +20,6 @@ const ROOT = '/zookeeper/quota';
 const LIMITS = '/zookeeper_limits';
 const STATS = '/zookeeper_stats';
 const INT_MAX = 2 ** 31 - 1;
-const NO_LIMITS: QuotaNumbers = { count: -1, bytes: -1, countHardLimit: -1, byteHardLimit: -1 };
 
 type QuotaKey = keyof QuotaNumbers;
 const KEYS: readonly (readonly [string, QuotaKey])[] = [
@@ -199,13 +203,6 @@ async function withExistingQuota(
     if (!hasCode(error, ErrorCode.noNode)) throw error;
     context.err(`quota for ${path} does not exist.`);
   }
-}
-
-/** The extra `=` before the `;` hides the hard limits from servers that do not support them. */
-function formatLimits(limits: QuotaNumbers): string {
-  const { count, bytes, byteHardLimit, countHardLimit } = limits;
-  const hard = `byteHardLimit=${byteHardLimit};countHardLimit=${countHardLimit}`;
-  return `count=${count},bytes=${bytes}=;${hard}`;
 }
 
 /** Formats a quota as it is stored, with hard limits only if it has any. */
