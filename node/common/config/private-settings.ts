@@ -13,13 +13,22 @@ import { CLUSTER_KEY, readSecret } from './secret-file.ts';
 
 const FINGERPRINT_CHARS = 6;
 
-/** Each value is NOT_SET, SET or a fingerprint. Throws JaasError or SecretFileError. */
-export function privateSettings(config: PeerConfig, key: ClusterKey | undefined): SharedSettings {
+/**
+ * Each value is NOT_SET, SET or a fingerprint. The JAAS users in `omitted` do not count. Throws
+ * JaasError or SecretFileError.
+ */
+export function privateSettings(
+  config: PeerConfig,
+  key: ClusterKey | undefined,
+  omitted: readonly string[] = [],
+): SharedSettings {
   const { sasl, logins, mqtt, clusterKeyFile } = config;
   const jaas = sasl.jaasFile === undefined ? undefined : readJaasFile(sasl.jaasFile);
   const users = jaas?.has(sasl.serverSection) ? [...jaas.users(sasl.serverSection)] : [];
   const entries = Object.entries({
-    'picket.sasl.jaasFile': users.map((user) => JSON.stringify(user)),
+    'picket.sasl.jaasFile': users
+      .filter(([name]) => !omitted.includes(name))
+      .map((user) => JSON.stringify(user)),
     'DigestAuthenticationProvider.superDigest': config.superDigest,
     'SASLAuthenticationProvider.superPassword': logins.superPassword?.reveal(),
     'X509AuthenticationProvider.superUser': logins.x509SuperUser,

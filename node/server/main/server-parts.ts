@@ -24,6 +24,7 @@ import { findWriteAmplification } from '../../storage/log/write-amplification.ts
 import { readOrigin } from '../../storage/replica/ensemble-file.ts';
 import { encodeHistory } from '../admin/events/event-format.ts';
 import type { PrometheusPort } from '../admin/prometheus.ts';
+import { accessReport } from '../admin/view/access-view.ts';
 import { PeerControl } from '../admin/view/peer-control.ts';
 import { createServerView } from '../admin/view/server-view.ts';
 import type { ServerView } from '../admin/view/view-types.ts';
@@ -107,7 +108,12 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
   const origin = readOrigin(disk, config.dataDir);
   const fingerprints = privateSettings(config, clusterKey);
   const lines = linePrints(config);
-  const context = { version, startedAtMs, flash, bridge, lastBackup, origin, fingerprints, lines };
+  const prints = {
+    fingerprints,
+    lines,
+    activeJaasUsers: () => users.activeFingerprint(clusterKey),
+  };
+  const context = { version, startedAtMs, flash, bridge, lastBackup, origin, ...prints };
   const view = (): ServerView => createServerView(runtime, context);
   const runtime: PeerRuntime = new PeerRuntime({
     config,
@@ -161,7 +167,7 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
   runtime.clients.audit = audit;
   runtime.clients.access.setJaasUsers(saslUsers);
   const updateRollbackGuard = guardRollback(runtime, log);
-  const users = new UserReload(config, runtime.clients.access, log, (current) => {
+  const users: UserReload = new UserReload(config, runtime.clients.access, log, (current) => {
     Object.assign(fingerprints, privateSettings(current, clusterKey));
     Object.assign(lines, { [JAAS_FILE_KEY]: linePrints(current)[JAAS_FILE_KEY] });
   });
@@ -179,14 +185,20 @@ export async function createParts(server: ServerContext, audit: AuditLog | null)
     }),
     ...hostListener,
     onOtherMessage: (fields, link) => {
-      for (const part of [backups, users, startFiles]) void part.handle(fields, link);
+      for (const part of [backups, startFiles]) void part.handle(fields, link);
     },
   });
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
   const faultHistory = (): string =>
     encodeHistory(config.sid, events.faultHistory(), runtime.peer.elections.records);
-  const wordServer = { view, control, whitelist, faultHistory };
+  const wordServer = {
+    view,
+    control,
+    whitelist,
+    faultHistory,
+    accessReport: () => accessReport(runtime),
+  };
   const words = new FourLetterService(wordServer, runtime.clients, log);
   const clientTls = await newClientTls(runtime, log);
   const http = new HttpPorts({ runtime, view, control, events, sampler, log });

@@ -454,6 +454,13 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     return shortestMs;
   }
 
+  /** Of the clients that have a session. */
+  *listLogins() {
+    for (const { session } of this.clients.values())
+      if (!session.id.isNone && session.login.isAdmitted && !session.connection.isInProcess)
+        yield session.login.describe();
+  }
+
   // SessionHost
 
   nowMs(): number {

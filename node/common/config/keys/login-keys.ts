@@ -41,7 +41,6 @@ const ENFORCE_KEY = 'enforce.auth.enabled';
 const SCHEMES_KEY = 'enforce.auth.schemes';
 const SUPER_PASSWORD_KEY = 'SASLAuthenticationProvider.superPassword';
 const X509_SUPER_USER_KEY = 'X509AuthenticationProvider.superUser';
-const ADD_USER = 'user add admin --password-file -';
 const PROVIDER_PACKAGE = 'org.apache.zookeeper.server.auth.';
 
 const PROVIDER_SCHEMES: ReadonlyMap<string, string> = new Map([
@@ -100,22 +99,6 @@ export function readLogins(
   };
 }
 
-/** How to apply `settings` that require SASL logins. Ends with the command. */
-export function requireSaslRemedy(
-  site: Site,
-  hasUsers: boolean,
-  settings = `${REQUIRE_SASL_KEY}=true`,
-): string {
-  const goal = 'to admit only clients with a SASL login';
-  if (hasUsers) return `${goal}, ${settingRemedy(site, settings)}`;
-  if (site.installation === 'ansible') {
-    const first = `run "sudo picket ${ADD_USER}" on each board, with one password`;
-    return `${goal}, ${first}; then ${settingRemedy(site, settings)}`;
-  }
-  const commands = [boardCommand(site, ADD_USER), boardCommand(site, `config set ${settings}`)];
-  return `${goal}, choose one password, and run on each board: ${commands.join(' && ')}`;
-}
-
 /** The schemes of the `authProvider.N` lines. */
 export function readProviders(settings: Settings): string[] {
   return [...settings.entries()].flatMap(([key, { value }]) => {
@@ -147,9 +130,12 @@ export function checkSaslUsers(
   const users = isNeeded || jaas.has(section) ? jaas.users(section) : undefined;
   const place = `the section ${section} of ${jaas.file}`;
   if (users === undefined ? logins.providers.includes('sasl') : users.size === 0) {
-    const command = boardCommand(settings, ADD_USER);
-    const remedy = `add user_NAME="PASSWORD" to ${place}, or run: ${command}`;
-    settings.warn(JAAS_FILE_KEY, `no client can log in with SASL; ${remedy}`);
+    const command = boardCommand(settings, 'user add NAME');
+    const remedy = `add user_NAME="PASSWORD" to ${place}, or run on one board: ${command}`;
+    settings.warn(
+      JAAS_FILE_KEY,
+      `no client can log in with SASL as a user of this file; ${remedy}`,
+    );
   }
   if (logins.superPassword !== undefined && users?.has('super') !== true) {
     settings.warn(SUPER_PASSWORD_KEY, `has no effect without user_super in ${place}`);
@@ -178,9 +164,14 @@ function readRequiredSchemes(
   }
   const hasUsers = missingSettings.get('sasl') === null;
   if (schemes.length === 0 || (schemes.join() === 'sasl' && !hasUsers)) {
-    const missing = schemes.length === 0 ? SCHEMES_KEY : JAAS_FILE_KEY;
-    const values = requiresSasl ? undefined : `${ENFORCE_KEY}=true ${SCHEMES_KEY}=sasl`;
-    const remedy = requireSaslRemedy({ file: settings.file, installation }, hasUsers, values);
+    const missing = schemes.length === 0 ? SCHEMES_KEY : `${JAAS_FILE_KEY} or picket.access=closed`;
+    const site = { file: settings.file, installation };
+    const values = [
+      ...(hasUsers ? [] : ['picket.access=closed']),
+      ...(requiresSasl ? [`${key}=true`] : [`${ENFORCE_KEY}=true`, `${SCHEMES_KEY}=sasl`]),
+    ];
+    const add = `add them on one board with "${boardCommand(site, 'user add NAME')}"`;
+    const remedy = `to admit only users, ${add}, and ${settingRemedy(site, values.join(' '))}`;
     settings.problem(key, `no client could log in without ${missing}; ${remedy}`);
     return [];
   }

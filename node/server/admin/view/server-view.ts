@@ -55,6 +55,7 @@ export interface ViewContext {
   readonly origin?: (RecoveryOrigin & { readonly id: string }) | null;
   readonly fingerprints: SharedSettings;
   readonly lines: SharedSettings;
+  readonly activeJaasUsers?: () => string | undefined;
   readonly lastBackup?: Readonly<Record<'seconds' | 'externalSeconds', number | undefined>>;
 }
 
@@ -137,6 +138,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
       const { rivals, mayVote, currentObstacle: obstacle } = runtime.splitBrainGuard;
       const { waitReason: waitsFor, keyMismatchSids: otherKeySids, idConflicts } = runtime;
       const { dialRefusals: refusals, refusedSids, config } = runtime;
+      const activeJaasUsers = context.activeJaasUsers?.();
       const { voterStatus: automaticVoters, keyTestedSids } = runtime.boards;
       return {
         ...boardsView(
@@ -180,6 +182,8 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
         ...(context.bridge ? { mqtt: context.bridge.report() } : {}),
         ...recoveryView(runtime, context),
         data: runtime.dataStatus,
+        access: clients.access.isClosed ? ('closed' as const) : ('open' as const),
+        ...(activeJaasUsers && { activeJaasUsers }),
         ...(runtime.config.servers.length > 1 && { heartbeat: runtime.peer.heartbeatTimeout }),
         ...(automaticVoters && { automaticVoters }),
       };

@@ -167,6 +167,10 @@ const RESPONSE = object({
   settings: SETTINGS,
   /** Those that must match, but are private: see private-settings.ts. */
   fingerprints: SETTINGS,
+  /** The fingerprint of the JAAS users that no stored user replaces; absent if none is replaced. */
+  activeJaasUsers: optional(TEXT),
+  /** Whether it admits strangers; absent if its version cannot close. */
+  access: optional(v.picklist(['open', 'closed'])),
   /** The lines of zoo.cfg at the start: see line-prints.ts. */
   lines: SETTINGS,
   /** Unix time; 0 if backups are set up but there is none; absent if they are not set up. */

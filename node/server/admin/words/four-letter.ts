@@ -4,6 +4,7 @@
  */
 
 import type { ServerControl, ServerView } from '../view/view-types.ts';
+import type { AccessReport } from './access-report.ts';
 import { boardsText } from './boards.ts';
 import { dirsText, dumpText, wchcText, wchpText, wchsText } from './dump.ts';
 import { mntrText } from './mntr.ts';
@@ -19,6 +20,8 @@ export interface FourLetterServer {
   readonly control: ServerControl;
   readonly whitelist: Whitelist;
   readonly faultHistory?: () => string;
+  /** Undefined unless the caller is on a member's board. */
+  readonly accessReport?: (() => AccessReport) | undefined;
   /** Whether the word arrived on secureClientPort. */
   readonly isSecurePort?: boolean;
 }
@@ -37,6 +40,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['room', whileServing(roomText)],
   ['brds', ({ view }) => boardsText(view())],
   ['hist', ({ faultHistory }) => faultHistory?.() ?? ''],
+  ['accs', accs],
   ['stat', listingConnections(statText)],
   ['mntr', whileServing(mntrText)],
   ['conf', whileServing(confText)],
@@ -71,13 +75,13 @@ export function unknownWordsWarning(configured: readonly string[]): string | und
 
 /**
  * Builds the whitelist from the configuration; `*` allows every word. `srvr`, `room`, `brds` and
- * `hist` are always allowed (zkServer.sh, `picket cli` and `picket status` need them), and so is
- * `isro` if read-only mode is enabled.
+ * `hist` are always allowed (zkServer.sh, `picket cli` and `picket status` need them), as is
+ * `accs`, and so is `isro` if read-only mode is enabled.
  */
 export function fourLetterWhitelist(configured: Iterable<string>, readOnlyMode = false): Whitelist {
   const words = new Set(configured);
   const allowed = new Set(words.has('*') ? FOUR_LETTER_WORDS : words);
-  for (const word of ['srvr', 'room', 'brds', 'hist']) allowed.add(word);
+  for (const word of ['srvr', 'room', 'brds', 'hist', 'accs']) allowed.add(word);
   if (readOnlyMode) allowed.add('isro');
   return allowed;
 }
@@ -114,6 +118,11 @@ function srvr(server: FourLetterServer): string {
   if (view.isServing) return srvrText(view);
   const { waitsFor } = view.boards;
   return waitsFor === undefined ? `${NOT_SERVING}\n` : `${NOT_SERVING}\nReason: ${waitsFor}\n`;
+}
+
+function accs({ accessReport }: FourLetterServer): string {
+  if (accessReport === undefined) return "accs is answered only to the ensemble's boards.\n";
+  return `${JSON.stringify(accessReport())}\n`;
 }
 
 function isroText(view: ServerView): string {

@@ -13,7 +13,7 @@ import { type FourLetterServer, runFourLetterWord } from './four-letter.ts';
 
 interface Clients {
   readonly slices: Pick<SlicedWork, 'add'>;
-  readonly access: Pick<AccessControl, 'admitsMonitor' | 'refusals'>;
+  readonly access: Pick<AccessControl, 'admitsMonitor' | 'isMemberAddress' | 'refusals'>;
 }
 
 export class FourLetterService {
@@ -43,7 +43,13 @@ export class FourLetterService {
     }
     try {
       const view = isStranger ? () => viewForStranger(this.server.view()) : this.server.view;
-      const server = { ...this.server, view, isSecurePort: connection.isOnSecurePort };
+      const accessReport = access.isMemberAddress(address) ? this.server.accessReport : undefined;
+      const server = {
+        ...this.server,
+        view,
+        accessReport,
+        isSecurePort: connection.isOnSecurePort,
+      };
       const response = runFourLetterWord(word, argument, server);
       if (response === null) connection.close(`${word} is missing its argument`);
       else if (typeof response === 'string') connection.respond(response);

@@ -55,7 +55,7 @@ function* valueProblems(reports: Reports): Findings {
     // A setting may be unknown to a server's version, but an absent group or weight is not set.
     const absent = hasTrait(key, 'member') ? NOT_SET : undefined;
     const values = collect(reports, ({ settings }) => settings[key] ?? absent);
-    if (!differs(values)) continue;
+    if (!differs(values) || (key === 'picket.access' && haveSameMode(reports))) continue;
     const subject = SUBJECTS.get(key) ?? key;
     const text = `the servers' zoo.cfg files differ: ${subject} is ${describe(values)}`;
     const edit = run(boardCommand(site, 'restart'), 'use the same value everywhere, and then run');
@@ -71,15 +71,21 @@ function* valueProblems(reports: Reports): Findings {
   }
 }
 
+/** The tree can close the servers whose key does not. */
+function haveSameMode({ views }: Reports): boolean {
+  return new Set(views.map(({ access = 'open' }) => access)).size <= 1;
+}
+
 function sameValueRemedy(key: string, values: Values, reports: Reports): Remedy {
   const { site } = reports;
   if (key === USERS_KEY) {
     return new Remedy(
-      { text: 'compare', board: 'each', command: boardCommand(site, 'user list') },
+      run(boardCommand(site, 'user list'), 'on any board, list the users with'),
       run(
         boardCommand(site, 'user add NAME --password-file -'),
-        'then, where a user is missing or differs, enter its password',
+        'then store each that differs for all boards',
       ),
+      run(boardCommand(site, 'user remove NAME'), 'or remove it from all'),
     );
   }
   if (site.installation === 'ansible') return run(playbookCommand('site'));
@@ -104,6 +110,8 @@ function* fingerprintProblems(reports: Reports): Findings {
   const skipped: string[] = [];
   for (const key of new Set(views.flatMap((it) => Object.keys(it.fingerprints)))) {
     const values = collect(reports, (it) => it.fingerprints?.[key]);
+    for (const { askedSid, activeJaasUsers } of views)
+      if (key === USERS_KEY && activeJaasUsers) values.set(askedSid, activeJaasUsers);
     const variants = groupByValue(values).flatMap(([value]) => (value === NOT_SET ? [] : value));
     const hasVariants = sharesKey && !variants.includes(SET) && variants.length > 1;
     for (const [sid, value] of values) {

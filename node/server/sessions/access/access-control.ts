@@ -78,7 +78,12 @@ export class AccessControl {
 
   /** For four-letter words, commands and metrics, which ZooKeeper's required logins do not cover. */
   admitsMonitor(address: string, ids: Ids): boolean {
-    return !this.isClosed || isVerified(ids) || this.isListed(address);
+    return !this.isClosed || this.admitsIfClosed(address, ids);
+  }
+
+  /** Apart from required logins. */
+  admitsIfClosed(address: string, ids: Ids): boolean {
+    return isVerified(ids) || this.isListed(address);
   }
 
   /** Whether the address is a member's or allowed, also in an open ensemble. */
@@ -88,6 +93,11 @@ export class AccessControl {
 
   isMemberAddress(address: string): boolean {
     return this.memberAddresses.has(addressBits(address)) || this.isOwnAddress(address);
+  }
+
+  /** Whether a client has `BOARDS_ID`. Until Picket's access is used, ids are ZooKeeper's. */
+  isBoardClient(address: string): boolean {
+    return (this.isClosed || this.document !== EMPTY_ACCESS) && this.isMemberAddress(address);
   }
 
   isOwnAddress(address: string): boolean {

@@ -13,12 +13,15 @@ import { Xid } from '../../../common/jute/xids.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { AuthRequest, Ids } from '../../../core/request/requests.ts';
+import { isSuperUser } from '../../../core/tree/acl/access.ts';
+import { BOARDS_ID } from '../../../core/tree/acl/acl.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
 import {
   addAuthenticatedIds,
   addIds,
   idsOfVerified,
   isPrivilegedId,
+  loginsOf,
   SUPER_ID,
 } from '../authentication.ts';
 import type { SessionHost } from '../session-host.ts';
@@ -53,7 +56,21 @@ export class ClientLogin {
     const subject = connection.certificateSubject;
     const certificateIds = subject === null ? [] : idsOfVerified('x509', subject, host.logins);
     this.ids = addIds(ids, certificateIds) ?? ids;
+    this.updateBoardsId();
     this.isAdmitted = this.mayBeAdmitted;
+  }
+
+  /** For `accs`. */
+  describe() {
+    const { connection, host, address, ids } = this;
+    const outdated = this.userLogins.filter((login) => host.access.users.isOutdated(login));
+    return {
+      address,
+      oldPasswordUsers: outdated.map(({ user }) => user),
+      isAdmittedIfClosed:
+        host.access.admitsIfClosed(address, ids) ||
+        (isSuperUser(ids) && (connection.isTls || this.keyProof === 'accepted')),
+    };
   }
 
   /** Undefined unless a closed ensemble has yet to admit the connection. */
@@ -102,6 +119,7 @@ export class ClientLogin {
 
   /** Closes the connection if a change of the users or addresses has withdrawn what it relies on. */
   revokeIfInvalid(): void {
+    this.updateBoardsId();
     if (!this.userLogins.every((login) => this.host.access.users.isValid(login)))
       this.revoke('its user or password was removed');
     else if (this.isAdmitted && !this.mayBeAdmitted) this.revoke('its address is not allowed');
@@ -158,6 +176,12 @@ export class ClientLogin {
     if (host.access.admits(this.address, ids)) return true;
     const isSuper = ids.some(({ scheme, id }) => scheme === 'digest' && id === host.superDigest);
     return isSuper && (host.logins.admitsSuperUser || host.access.isClosed) && this.isPrivate;
+  }
+
+  private updateBoardsId(): void {
+    const isBoard = this.host.access.isBoardClient(this.address);
+    if (isBoard === this.ids.includes(BOARDS_ID)) return;
+    this.ids = isBoard ? (addIds(this.ids, [BOARDS_ID]) ?? this.ids) : loginsOf(this.ids);
   }
 
   /** Whether a password on this connection is hidden from the network. */

@@ -38,14 +38,14 @@ export function readJaasUsers(
 
 export class UserTable {
   readonly #hashes = new Map<string, readonly string[]>();
-  #storedNames = new Set<string>();
+  #newestStored = new Map<string, readonly string[]>();
 
   /** Also applies to exchanges in progress. */
   update(jaasUsers: SaslUsers, storedUsers: readonly StoredUser[]): void {
     this.#hashes.clear();
     for (const entry of hashPasswords(CLIENT_SERVICE, jaasUsers)) this.#hashes.set(...entry);
     for (const { name, passwords } of storedUsers) this.#hashes.set(name, passwords.flat());
-    this.#storedNames = new Set(storedUsers.map(({ name }) => name));
+    this.#newestStored = new Map(storedUsers.map((it) => [it.name, it.passwords[0] ?? []]));
   }
 
   hasUser(user: string): boolean {
@@ -54,7 +54,12 @@ export class UserTable {
 
   /** False for a user of the JAAS file. */
   isStored(user: string): boolean {
-    return this.#storedNames.has(user);
+    return this.#newestStored.has(user);
+  }
+
+  /** Whether the user has a newer password. */
+  isOutdated({ user, hash }: UserLogin): boolean {
+    return this.#newestStored.get(user)?.includes(hash) === false;
   }
 
   /** False once the user or that password has been removed. */

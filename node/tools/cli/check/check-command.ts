@@ -29,11 +29,12 @@ import type { NameResolver } from '../../../server/net/names.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { findDeviceNumber } from '../../../storage/log/file-system.ts';
 import { checkData, checkStart } from '../../management/checks/data-findings.ts';
-import { exposureLines, listExposures } from '../../management/checks/exposures.ts';
+import { type Exposure, exposureLines, listExposures } from '../../management/checks/exposures.ts';
 import { checkFile, isRefusedIfNew } from '../../management/checks/judge.ts';
 import { checkStoredMembers } from '../../management/checks/member-findings.ts';
 import { isClosedByKeys, refuseOpenBroker } from '../../management/checks/open-broker.ts';
 import { probePorts } from '../../management/checks/port-findings.ts';
+import { queryRunningServer } from '../../management/checks/running-server.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
@@ -74,7 +75,7 @@ export async function runCheck(file: string, { json, broker }: CheckOptions): Pr
   }
   const valid = findings.every(({ severity }) => severity !== 'error');
   // The security exposures. `open` is their field name in the JSON output.
-  const open = valid && readResult !== undefined ? listExposures(readResult) : undefined;
+  const open = valid && readResult !== undefined ? await findExposures(readResult) : undefined;
   if (json) {
     process.stdout.write(`${JSON.stringify({ valid, findings, open }, null, 2)}\n`);
   } else {
@@ -157,6 +158,13 @@ function describeClientPorts({ clientPort, secureClientPort }: ConfigReadResult[
   if (clientPort !== 0) ports.push(`clients on port ${clientPort}`);
   if (secureClientPort !== 0) ports.push(`TLS clients on port ${secureClientPort}`);
   return ports.join(', ') || 'no client port';
+}
+
+async function findExposures(readResult: ConfigReadResult): Promise<Exposure[]> {
+  const { config, ownSid } = readResult;
+  const mayDiffer = ownSid !== 'elsewhere' && config.logins.access !== 'closed';
+  const view = mayDiffer ? await queryRunningServer(config) : undefined;
+  return listExposures(readResult, view?.access);
 }
 
 async function summaryLines({ config, ownSid }: ConfigReadResult): Promise<string[]> {

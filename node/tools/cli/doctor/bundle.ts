@@ -71,6 +71,7 @@ export async function writeBundle(file: string, { report, evidence }: Examinatio
   const redact = (text: string): string => redactText(text, directories);
   const redactedReport = {
     ...report,
+    open: report.open && { ...report.open, command: redact(report.open.command) },
     findings: report.findings.map((it) => redactFinding(it, redact)),
   };
   const entries = new Map([
@@ -156,7 +157,7 @@ function describeServers({ views }: Survey, redact: (text: string) => string): s
     ...['voters', 'own', 'others', 'remembered', 'mqtt', 'state', 'lag', 'resyncs', 'boards'],
     ...['sid', 'host', 'role', 'health', 'reason', 'celsius', 'card', 'behind', 'clusterTls'],
     ...['isEncrypted', 'data', 'repairs', 'scrubs', 'automaticVoters', 'max', 'standbys'],
-    ...['onRestart', 'retained', 'wrong'],
+    ...['onRestart', 'retained', 'wrong', 'access'],
   ];
   const allowed: unknown = JSON.parse(JSON.stringify([...views.values()], fields));
   return JSON.stringify(

@@ -13,6 +13,7 @@ import {
 } from '../../../core/boards/finding.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import type { TimeoutStatus } from '../../../core/zab/heartbeats.ts';
+import { type OpenNote, openNote } from '../../../server/ensemble/health/access-mode.ts';
 import { findProblems } from '../../../server/ensemble/health/problems.ts';
 import type { PortState } from '../../../server/ensemble/probe-port.ts';
 import { softwareOf } from '../../../server/ensemble/query-server.ts';
@@ -62,6 +63,8 @@ export interface DoctorReport {
   readonly servers: readonly ServerSummary[];
   /** Absent unless this server runs, and has peers. */
   readonly heartbeat?: TimeoutStatus | undefined;
+  /** Absent unless a running server admits strangers. */
+  readonly open?: OpenNote | undefined;
   readonly flush: FlushResult;
   readonly board: Pick<BoardExamination, 'model' | 'isKnown' | 'health' | 'signals' | 'sources'>;
 }
@@ -173,6 +176,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...about,
     sid: local.sid,
     isRunning: local.isRunning,
+    open: openNote(reports.views),
     user: local.user?.name ?? null,
     findings: rankFindings([...findings.filter(isAdvisable), ...flushFindings(flush, config)]),
     servers: summarizeServers(local, { ...survey, members: wholeSurvey.members }),

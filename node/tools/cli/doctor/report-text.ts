@@ -24,6 +24,7 @@ export function reportLines(report: DoctorReport): string[] {
     [formatHeadline(findings)],
     ...findings.map(findingLines),
     serverLines(report),
+    report.open ? [`${report.open.text} ${report.open.command}`] : [],
     report.heartbeat ? [formatHeartbeatTimeout(report.heartbeat)] : [],
     [`Flush test: ${formatFlush(report.flush)}.`],
     [`Sensors of this ${board.model}:`, ...formatTable(signals)],

@@ -9,6 +9,7 @@ import {
   type EnsembleStatus,
   queryMembers,
 } from '../../../server/ensemble/ensemble-status.ts';
+import { openNote } from '../../../server/ensemble/health/access-mode.ts';
 import { judge } from '../../../server/ensemble/health/verdict.ts';
 import { noResponseText, queryAny } from '../../../server/ensemble/query-any.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -60,8 +61,19 @@ export function runStatus({ json, facts, ...options }: StatusOptions): Promise<n
         const assessment = assess(boards, responses, Date.now());
         const [{ version, askedSid }, { status }] = [boards, assessment];
         const verdict = judge(assessment);
-        const lines = statusLines(status, verdict, askedSid, facts);
-        print({ server: name, version, askedSid, ...status, findings: verdict.findings }, lines);
+        const note = openNote(assessment.reports.views);
+        const lines = statusLines(status, verdict, askedSid, facts, note);
+        print(
+          {
+            server: name,
+            version,
+            askedSid,
+            access: boards.access,
+            ...status,
+            findings: verdict.findings,
+          },
+          lines,
+        );
         return EXIT_CODES[status.state];
       }
     }

@@ -11,6 +11,7 @@ import { Remedy } from '../../../core/boards/remedy.ts';
 import { formatVoterStatus } from '../../../core/boards/self-care-format.ts';
 import { bridgeNotes } from '../../../server/ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../../server/ensemble/ensemble-status.ts';
+import type { OpenNote } from '../../../server/ensemble/health/access-mode.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
@@ -28,8 +29,10 @@ export function statusLines(
   { title, text, findings }: Verdict,
   askedSid: number,
   showsHardware = false,
+  open?: OpenNote,
 ): string[] {
   const notes = [...generateNotes(status, askedSid)].flatMap((note) => wrapText(note, ''));
+  if (open) notes.push(...wrapText(open.text, ''), GAP + open.command);
   return [
     ...wrapText(`${title}. ${text}`, ''),
     '',

@@ -1,17 +1,20 @@
 /** Reads and changes the ensemble's users and allowed addresses, in a session of the super user. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Client, isError } from '../../../client/library/index.ts';
+import { type Client, isError, type Stat } from '../../../client/library/index.ts';
 import { boardCommand } from '../../../common/config/remedies.ts';
 import {
   type AccessDocument,
+  type BoardAddresses,
   decodeAccess,
+  decodeBoardAddresses,
   EMPTY_ACCESS,
   encodeDocument,
 } from '../../../common/formats/access-document.ts';
-import { ACCESS_PATH } from '../../../core/tree/access-znodes.ts';
+import { ACCESS_PATH, BOARD_ADDRESSES_PATH } from '../../../core/tree/access-znodes.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { LocalBoard } from '../board/local-board.ts';
 import { CommandError } from '../command/command-error.ts';
+import type { EnsembleAccess } from '../members/ensemble-access.ts';
 import { accessEnsemble } from '../members/ensemble-state.ts';
 
 export type AccessBoard = Pick<LocalBoard, 'config' | 'command' | 'file'>;
@@ -28,24 +31,39 @@ export interface UpdateOptions {
   readonly dryRun?: boolean | undefined;
   /** Stands in for an invalid document, which is otherwise an error. */
   readonly ifInvalid?: AccessDocument | undefined;
+  readonly createsIfMissing?: boolean;
   /** Runs before each write, and may throw to prevent it. */
-  readonly check?: ((change: AccessChange) => Promise<void>) | undefined;
+  readonly check?: (change: AccessChange) => void;
 }
 
 /** Every server parses the whole document after each change. */
-export const ENTRIES_MAX = 1000;
+const ENTRIES_MAX = 1000;
 const ATTEMPTS_MAX = 50;
 /** `SUPER_ONLY_ACL`, as the library writes it. */
 const ACL = [{ scheme: 'world', id: 'anyone', perms: '' }];
 
 export class AccessStore {
   readonly client: Client;
+  /** The last change of the document that this store has read or written; 0 without one. */
+  zxid = 0;
   private readonly board: AccessBoard;
 
   /** Runs `work` in a session on this board's server. Without a quorum, throws CommandError. */
-  static async open<T>(board: AccessBoard, work: (store: AccessStore) => Promise<T>): Promise<T> {
+  static async open<T>(
+    board: AccessBoard,
+    work: (store: AccessStore, ensemble: EnsembleAccess) => Promise<T>,
+  ): Promise<T> {
     const ensemble = await accessEnsemble(board);
-    return await ensemble.withClient(undefined, (client) => work(new AccessStore(board, client)));
+    return await ensemble.withClient(undefined, async (client) => {
+      // To anyone else, the lists would look empty.
+      if (!(await client.whoAmI()).some(({ scheme }) => scheme === 'super'))
+        throw new CommandError(
+          "only root or the server's user can manage access; run this command with sudo",
+          ExitCode.denied,
+          `After an upgrade, first run ${boardCommand(board, 'restart')}`,
+        );
+      return await work(new AccessStore(board, client), ensemble);
+    });
   }
 
   constructor(board: AccessBoard, client: Client) {
@@ -57,37 +75,53 @@ export class AccessStore {
     return (await this.readVersion(ifInvalid)).before;
   }
 
+  async readBoardAddresses(): Promise<BoardAddresses['servers']> {
+    const znode = await this.client.get(BOARD_ADDRESSES_PATH, { sync: true });
+    return decodeBoardAddresses(znode?.data ?? null)?.servers ?? [];
+  }
+
+  /** Even an empty document makes the leader record the boards' addresses. */
+  async createIfMissing(): Promise<void> {
+    await this.update((it) => it, { createsIfMissing: true });
+  }
+
   /** `edit` runs again if another command got in between, or if a reply was lost. */
   async update(
     edit: (document: AccessDocument) => AccessDocument,
-    { dryRun, ifInvalid, check }: UpdateOptions = {},
+    { dryRun, ifInvalid, createsIfMissing, check }: UpdateOptions = {},
   ): Promise<AccessChange> {
-    let unanswered: AccessChange | undefined;
+    let unanswered: { change: AccessChange; error: Error } | undefined;
     for (let attempt = 1; ; attempt += 1) {
-      const { before, version } = await this.readVersion(ifInvalid);
-      const isValid = before !== ifInvalid;
-      if (isValid && unanswered && isDeepStrictEqual(before, unanswered.after)) return unanswered;
+      const { before, version } = await this.readVersion(ifInvalid).catch((error: unknown) => {
+        throw unanswered?.error ?? error;
+      });
       const after = edit(before);
-      const change = { before, after, changed: !isValid || !isDeepStrictEqual(before, after) };
-      if (!change.changed) return change;
+      const needsWrite = before === ifInvalid || (createsIfMissing && version === undefined);
+      const change = { before, after, changed: needsWrite || !isDeepStrictEqual(before, after) };
+      if (!change.changed) return { ...(unanswered?.change ?? change), after };
       checkSize(change);
-      await check?.(change);
+      check?.(change);
       if (dryRun) return change;
       try {
-        const data = encodeDocument(after);
-        if (version === undefined) await this.client.create(ACCESS_PATH, data, { acl: ACL });
-        else await this.client.set(ACCESS_PATH, data, { version });
+        this.zxid = (await this.write(encodeDocument(after), version)).mzxid;
         return change;
       } catch (error) {
         if (attempt === ATTEMPTS_MAX || !isError(error)) throw error;
-        if (error.outcome === 'unknown') unanswered = change;
+        if (error.outcome === 'unknown') unanswered = { change, error };
         else if (!['BadVersion', 'NodeExists', 'NoNode'].includes(error.code)) throw error;
       }
     }
   }
 
+  private async write(data: Buffer, version: number | undefined): Promise<Stat> {
+    return version === undefined
+      ? (await this.client.create(ACCESS_PATH, data, { acl: ACL })).stat
+      : await this.client.set(ACCESS_PATH, data, { version });
+  }
+
   private async readVersion(ifInvalid: AccessDocument | undefined) {
     const znode = await this.client.get(ACCESS_PATH, { sync: true });
+    this.zxid = znode?.stat.mzxid ?? 0;
     const before = znode === null ? EMPTY_ACCESS : (decodeAccess(znode.data) ?? ifInvalid);
     if (before !== undefined) return { before, version: znode?.stat.version };
     throw new CommandError(

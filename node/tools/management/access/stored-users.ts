@@ -20,6 +20,14 @@ export function passwordsOf({ users }: AccessDocument, name: string): Passwords 
   return users.find((it) => it.name === name)?.passwords;
 }
 
+export function isNewestPassword(
+  document: AccessDocument,
+  name: string,
+  password: string,
+): boolean {
+  return isDeepStrictEqual(passwordsOf(document, name)?.[0], hashesOf(name, password));
+}
+
 /** Keeps the `older` passwords too. If it is the newest already, an overlap goes on. */
 export function withPassword(
   document: AccessDocument,
@@ -27,8 +35,8 @@ export function withPassword(
   password: string,
   older: Passwords = [],
 ): AccessDocument {
+  if (isNewestPassword(document, name, password)) return document;
   const hashes = hashesOf(name, password);
-  if (isDeepStrictEqual(passwordsOf(document, name)?.[0], hashes)) return document;
   return withUser(document, name, [hashes, ...older.filter((it) => it[0] !== hashes[0])]);
 }
 

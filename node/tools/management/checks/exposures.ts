@@ -9,17 +9,19 @@ import path from 'node:path';
 import process from 'node:process';
 import { authenticatesServers } from '../../../common/config/config-text.ts';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
-import { readJaasFile } from '../../../common/config/jaas.ts';
 import { isOnNetwork } from '../../../common/config/keys/http-keys.ts';
 import type { HttpsConfig } from '../../../common/config/keys/https-keys.ts';
-import { requireSaslRemedy } from '../../../common/config/keys/login-keys.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
-import { playbookCommand, type Site, settingRemedy } from '../../../common/config/remedies.ts';
+import {
+  boardCommand,
+  playbookCommand,
+  type Site,
+  settingRemedy,
+} from '../../../common/config/remedies.ts';
 import { listSecretFiles } from '../../../common/config/secret-checks.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
 import { helpCommand } from '../../../common/formats/command-text.ts';
-import { attempt } from '../../../common/formats/optional-files.ts';
 import { shellQuote } from '../../../common/formats/shell-quote.ts';
 import { keyStoreFiles } from '../../../common/tls/stores/split-store.ts';
 import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../../../server/admin/words/four-letter.ts';
@@ -37,10 +39,19 @@ type Exposures = Generator<[code: string, problem: string, remedy: string]>;
 /** The four-letter words that show paths, session ids or client addresses. */
 const REVEALING_WORDS = ['cons', 'dump', 'stat', 'wchc', 'wchp'];
 
-export function listExposures({ config, ownSid }: ConfigReadResult): Exposure[] {
+/** `mode` is that of the running server, whose tree may close it without the key. */
+export function listExposures(
+  { config, ownSid }: ConfigReadResult,
+  mode?: 'open' | 'closed',
+): Exposure[] {
+  const isClosed = config.logins.access === 'closed' || mode === 'closed';
   const files =
     ownSid === 'elsewhere' ? [] : [...guessableKeys(config), ...readableSecrets(config)];
-  const all = [...serverLinks(config), ...clientPorts(config), ...httpPorts(config)];
+  const all = [
+    ...serverLinks(config),
+    ...clientPorts(config, isClosed),
+    ...httpPorts(config, isClosed),
+  ];
   return [...all, ...bridge(config), ...plugs(config), ...files].map(([code, problem, remedy]) => {
     return { code, text: `${problem}; ${remedy}` };
   });
@@ -79,7 +90,7 @@ function* serverLinks(config: PeerConfig): Exposures {
   }
 }
 
-function* clientPorts(config: PeerConfig): Exposures {
+function* clientPorts(config: PeerConfig, isClosed: boolean): Exposures {
   const { clientPort, secureClientPort, tls } = config;
   const isPlainOpen = clientPort !== 0 && isRemote(config.clientPortAddress);
   const isSecureOpen = secureClientPort !== 0 && isRemote(config.secureClientPortAddress);
@@ -101,18 +112,18 @@ function* clientPorts(config: PeerConfig): Exposures {
     isRemote(admin.address ?? config.clientPortAddress) &&
     !needsCertificate(admin.https);
   const isClientPortOpen = isPlainOpen || (isSecureOpen && tls.client.clientAuth !== 'need');
-  const admitsAnyone = isClientPortOpen || isRegistryOpen || isWebUiOpen;
+  const admitsAnyone = !isClosed && (isClientPortOpen || isRegistryOpen || isWebUiOpen);
   const { requiredSchemes } = config.logins;
   // Requiring `digest` keeps nobody out, because that scheme accepts any user and password.
   if (admitsAnyone && (requiredSchemes.length === 0 || requiredSchemes.includes('digest'))) {
     const problem = 'anyone can use the znodes that no ACL protects';
-    yield ['client-anonymous', problem, loginRemedy(config)];
+    yield ['client-anonymous', problem, closingRemedy(config)];
   }
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist);
   const harmless = [...FOUR_LETTER_WORDS].filter(
     (word) => whitelist.has(word) && !REVEALING_WORDS.includes(word),
   );
-  if (isClientPortOpen && REVEALING_WORDS.some((word) => whitelist.has(word))) {
+  if (!isClosed && isClientPortOpen && REVEALING_WORDS.some((word) => whitelist.has(word))) {
     const problem = 'anyone can list clients or paths with four-letter words, which need no login';
     const setting = `4lw.commands.whitelist=${harmless.join()}`;
     yield ['words-anonymous', problem, `${settingRemedy(config, setting)}`];
@@ -121,17 +132,11 @@ function* clientPorts(config: PeerConfig): Exposures {
     yield ['skip-acl', 'ACLs are not enforced', `${settingRemedy(config, 'skipACL=no')}`];
 }
 
-function loginRemedy(config: PeerConfig): string {
-  const { jaasFile = '', serverSection } = config.sasl;
-  const hasUsers = attempt(() => readJaasFile(jaasFile).users(serverSection).size > 0) === true;
-  const { requiredSchemes } = config.logins;
-  if (requiredSchemes.length === 0) return requireSaslRemedy(config, hasUsers);
-  const others = requiredSchemes.filter((it) => it !== 'digest').join();
-  const setting = `enforce.auth.schemes=${others || 'sasl'}`;
-  const remedy = others
-    ? settingRemedy(config, setting)
-    : requireSaslRemedy(config, hasUsers, setting);
-  return `digest accepts any invented login; ${remedy}`;
+function closingRemedy(config: PeerConfig): string {
+  const cause =
+    config.logins.requiredSchemes.length > 0 ? 'digest accepts any invented login; ' : '';
+  const goal = 'to admit only the boards, allowed addresses and users';
+  return `${cause}${goal}, run on one board: ${boardCommand(config, 'access close')}`;
 }
 
 /** TLS needs certificates on the boards and the clients, so no single command turns it on. */
@@ -141,11 +146,11 @@ function clientTlsGuide({ installation }: Site): string {
     : `see ${helpCommand('operate/tls#tls-for-clients')}`;
 }
 
-function* httpPorts(config: PeerConfig): Exposures {
+function* httpPorts(config: PeerConfig, isClosed: boolean): Exposures {
   const { http, metrics, clientPortAddress, tls } = config;
   const { admin, isosPort } = http;
   const hasRemoteCommands = admin?.address !== undefined && isRemote(admin.address);
-  if (admin !== undefined && hasRemoteCommands && !needsCertificate(admin.https)) {
+  if (!isClosed && admin !== undefined && hasRemoteCommands && !needsCertificate(admin.https)) {
     const remedy = 'remove admin.serverAddress, or set admin.forceHttps and admin.needClientAuth';
     yield ['admin-anonymous', `anyone can run AdminServer commands on port ${admin.port}`, remedy];
   }

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import type { MqttConfig, PeerConfig } from '../../../common/config/peer-config.ts';
 import { helpCommand } from '../../../common/formats/command-text.ts';
 import { SILENT_LOG } from '../../../core/log-sink.ts';
+import { type BridgeAccess, describeBridge } from '../../../server/admin/words/access-report.ts';
 import { BRIDGE_LIMITS } from '../../../server/mqtt/limits.ts';
 import { MqttLink } from '../../../server/mqtt/link.ts';
 import { stateFilter } from '../../../server/mqtt/topics.ts';
@@ -38,13 +39,22 @@ export async function refuseOpenBroker(
   mqtt: MqttConfig | undefined,
   remedies: BrokerRemedies = KEY_REMEDIES,
 ): Promise<void> {
-  if (mqtt === undefined || (mqtt.isPublic && mqtt.writes === undefined)) return;
-  const hasLogin = mqtt.username !== undefined || mqtt.tls?.keyStore !== undefined;
-  if (hasLogin && !(await admitsAnonymous(mqtt))) return;
+  if (mqtt !== undefined) await refuseOpenBridge(describeBridge(mqtt), mqtt.tls, remedies);
+}
+
+/** The same for any member's bridge. `tls` has the CA of its broker. */
+export async function refuseOpenBridge(
+  mqtt: BridgeAccess,
+  tls: MqttConfig['tls'],
+  remedies: BrokerRemedies = KEY_REMEDIES,
+): Promise<void> {
+  if (mqtt.isPublic && mqtt.writable === undefined) return;
+  const { hasLogin } = mqtt;
+  if (hasLogin && !(await admitsAnonymous(mqtt, tls))) return;
   const cause = hasLogin
     ? `the MQTT broker ${mqtt.url} also admits clients without a login`
     : `the bridge has no login at the MQTT broker ${mqtt.url}`;
-  const writes = mqtt.writes && `write to ${mqtt.writes.subtrees.join(', ')}`;
+  const writes = mqtt.writable && `write to ${mqtt.writable.join(', ')}`;
   if (mqtt.isPublic) return warn(`${cause}, so anyone who reaches it can ${writes}`);
   const risk = `read this ensemble's data${writes === undefined ? '' : `, and ${writes}`}`;
   const fix = hasLogin
@@ -59,7 +69,10 @@ export async function refuseOpenBroker(
 }
 
 /** Whether a client without a name or certificate may subscribe, or could send requests. */
-async function admitsAnonymous({ url, tls, topic, writes }: MqttConfig): Promise<boolean> {
+async function admitsAnonymous(
+  { url, topic, writable }: BridgeAccess,
+  tls: MqttConfig['tls'],
+): Promise<boolean> {
   let settle = (_isAdmitted: boolean): void => {};
   const result = new Promise<boolean>((resolve) => {
     settle = resolve;
@@ -73,7 +86,7 @@ async function admitsAnonymous({ url, tls, topic, writes }: MqttConfig): Promise
     log: SILENT_LOG,
     onUp: () => {
       // Whether it may publish requests cannot be tested without sending one.
-      if (writes !== undefined) settle(true);
+      if (writable !== undefined) settle(true);
       else link.subscribe(stateFilter(topic), 0, (refusal) => settle(refusal === undefined));
     },
     // If `loss` is undefined, the link is only reconnecting to switch to MQTT 5.

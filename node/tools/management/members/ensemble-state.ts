@@ -102,7 +102,7 @@ export async function summarize(board: LocalBoard, ensemble: EnsembleAccess): Pr
       .map((it) => `Warning: ${formatCriticalDomain(it)}.`),
     ...Array.from(findSimilarDomains(domains), ({ text }) => `Warning: ${text}.`),
     `Connect string: ${connectString(read.config, current.servers)}`,
-    ...exposureLines(listExposures(read)),
+    ...exposureLines(listExposures(read, boards?.access)),
   ];
 }
 

@@ -30,7 +30,7 @@ test('a requirement that no client could meet, or an unusable JAAS file, prevent
   const kerberos = 'Server {\ncom.sun.security.auth.module.Krb5LoginModule required; };';
   for (const [lines, message, jaas] of [
     ['sessionRequireClientSASLAuth=true', /no client could log in without picket.sasl.jaasFile/],
-    ['enforce.auth.enabled=true', /user add .* enforce.auth.schemes=sasl /],
+    ['enforce.auth.enabled=true', /user add .* picket.access=closed .* enforce.auth.schemes=sasl /],
     [`${ENFORCE}SASL`, /not SASL/],
     [`${ENFORCE}x509`, /set secureClientPort/],
     [`${ENFORCE}digest\nDigestAuthenticationProvider.enabled=false`, /no client could log in/],

@@ -224,15 +224,16 @@ describe('the whitelist', () => {
     );
   });
 
-  it('always has srvr, room, brds and hist, and has isro if read-only mode is enabled', () => {
+  it('always has srvr, room, brds, hist and accs, and isro if read-only mode is enabled', () => {
     const words = [...FOUR_LETTER_WORDS];
     const allowed = (list: string[], readOnly = false): string[] => {
       const whitelist = fourLetterWhitelist(list, readOnly);
       return words.filter((word) => whitelist.has(word));
     };
-    assert.deepEqual(allowed([]), ['srvr', 'room', 'brds', 'hist']);
-    assert.deepEqual(allowed([], true).sort(), ['brds', 'hist', 'isro', 'room', 'srvr']);
+    assert.deepEqual(allowed([]), ['srvr', 'room', 'brds', 'hist', 'accs']);
+    assert.deepEqual(allowed([], true).sort(), ['accs', 'brds', 'hist', 'isro', 'room', 'srvr']);
     assert.deepEqual(allowed(['stat', 'ruok']).sort(), [
+      'accs',
       'brds',
       'hist',
       'room',
@@ -250,10 +251,10 @@ describe('the whitelist', () => {
     );
   });
 
-  it("knows exactly ZooKeeper's words plus `room`, `brds` and `hist`", () => {
+  it("knows exactly ZooKeeper's words plus `accs`, `room`, `brds` and `hist`", () => {
     const words =
       'brds conf cons crst dirs dump envi gtmk hash hist isro mntr room ruok srst srvr stat stmk';
-    const known = [...words.split(' '), 'wchc', 'wchp', 'wchs'];
+    const known = ['accs', ...words.split(' '), 'wchc', 'wchp', 'wchs'];
     assert.deepEqual([...FOUR_LETTER_WORDS].sort(), known);
   });
 });

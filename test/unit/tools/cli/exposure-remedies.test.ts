@@ -12,15 +12,26 @@ function summary(heading: string): string {
   return exposures.map((it) => it.text).join('\n');
 }
 
-test('after picket init, logins take one line, and HTTPS is not advised without a key', () => {
+test('after picket init, closing takes one line, and HTTPS is not advised without a key', () => {
   const text = summary('# Added by picket init');
-  assert.match(text, /: sudo picket user add .* && sudo picket config set \w+=true$/m);
+  assert.match(text, /on one board: sudo picket access close$/m);
   assert.doesNotMatch(text, /forceHttps|inventory/);
+});
+
+test('a closed ensemble exposes no znode, word or command, also if only its tree closes it', () => {
+  const codes = (line: string, mode?: 'open' | 'closed'): string[] => {
+    const text = `dataDir=/d\nclientPort=2181\n4lw.commands.whitelist=*\n${line}`;
+    const read = readConfig(`${text}\nadmin.serverAddress=0.0.0.0`, { file: CONFIG_DEFAULT });
+    return listExposures(read, mode).flatMap(({ code }) => (/anonymous/.test(code) ? code : []));
+  };
+  assert.deepEqual(codes('', 'open'), ['client-anonymous', 'words-anonymous', 'admin-anonymous']);
+  assert.deepEqual(codes('picket.access=closed'), []);
+  assert.deepEqual(codes('', 'closed'), []);
 });
 
 test('with Ansible, settings go into the inventory', () => {
   const text = summary('# BEGIN picket.cluster');
-  assert.match(text, /user add .*sessionRequireClientSASLAuth.* picket.cluster.site$/m);
+  assert.match(text, /skipACL.* picket.cluster.site$/m);
   assert.match(text, /picket_cluster_tls=require .* picket.cluster.secure$/m);
   assert.doesNotMatch(text, /config set|operate\/tls/);
 });

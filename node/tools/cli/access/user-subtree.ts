@@ -1,0 +1,86 @@
+/** The options and the output of `picket user add --subtree`. */
+import { shellQuote } from '../../../common/formats/shell-quote.ts';
+import { pluralize } from '../../../core/quantities.ts';
+import {
+  checkSubtreePath,
+  createSubtree,
+  type SubtreePlan,
+  type SubtreeRequest,
+} from '../../management/access/private-subtree.ts';
+import { CommandError } from '../../management/command/command-error.ts';
+import { toFailure } from '../../management/connection/failure.ts';
+import type { AccessRun, Outcome } from './access-run.ts';
+
+export interface SubtreeOptions extends Omit<SubtreeRequest, 'user' | 'path'> {
+  readonly subtree?: string;
+}
+
+/** Throws CommandError. */
+export function readSubtreeOptions(
+  user: string,
+  { subtree: path, maxZnodes, maxBytes, closeParents }: SubtreeOptions,
+): SubtreeRequest | undefined {
+  if (path === undefined) {
+    if ((maxZnodes ?? maxBytes ?? closeParents) === undefined) return undefined;
+    throw new CommandError('--max-znodes, --max-bytes and --close-parents need --subtree PATH');
+  }
+  checkSubtreePath(path);
+  return { user, path, maxZnodes, maxBytes, closeParents };
+}
+
+/** Returns a failure instead of throwing it, because a new password must still be shown. */
+export async function addSubtree(run: AccessRun, request: SubtreeRequest): Promise<Outcome> {
+  const { user, path } = request;
+  try {
+    const plan = await createSubtree(run.store.client, request);
+    const [maxZnodes, maxBytes] = [plan.maxZnodes, plan.maxBytes].map((it) => (it < 0 ? null : it));
+    const warnings = listWarnings(run, request, plan);
+    return {
+      lines: [...describe(request, plan), ...warnings.map((it) => `Warning: ${it}`)],
+      json: { changed: plan.changed, subtree: { path, maxZnodes, maxBytes, warnings } },
+    };
+  } catch (error) {
+    const { message, exitCode } = toFailure(error);
+    const again = run.command(`user add ${user} --subtree ${shellQuote(path)}`);
+    const remedy = `The user exists; to finish, repeat ${again} with the same limits`;
+    return {
+      lines: [],
+      json: { changed: false },
+      failure: new CommandError(message, exitCode, remedy),
+    };
+  }
+}
+
+function describe({ user, path, closeParents }: SubtreeRequest, plan: SubtreePlan): string[] {
+  const limits = [
+    plan.maxZnodes >= 0 && pluralize(plan.maxZnodes, 'znode'),
+    plan.maxBytes >= 0 && pluralize(plan.maxBytes, 'byte'),
+  ].filter(Boolean);
+  const quota = limits.length > 0 ? `for at most ${limits.join(' and ')}` : 'without a limit';
+  const lines = [`${path} is the private subtree of ${user}, ${quota}.`];
+  const parents = plan.openParents.map((it) => it.path).join(', ');
+  if (parents === '') return lines;
+  return [
+    ...lines,
+    closeParents
+      ? `Only programs on the boards can now write to ${parents}.`
+      : `Every client can still write to ${parents}; --close-parents leaves that to the boards.`,
+  ];
+}
+
+function listWarnings(run: AccessRun, { user, path }: SubtreeRequest, plan: SubtreePlan): string[] {
+  const isSet = (key: string, value: string): boolean =>
+    run.survey.members.some(({ view }) => view?.settings[key] === value);
+  const hasLimit = plan.maxZnodes >= 0 || plan.maxBytes >= 0;
+  return [
+    !run.isClosed &&
+      'the ensemble is open, so anyone can use the children that a client creates with the open ' +
+        `ACL, as kazoo and Curator do, and may be able to replace ${path} while it is empty. ` +
+        `Before you use it, run: ${run.command('access close')}`,
+    isSet('skipACL', 'yes') && 'nothing is private, because skipACL is set.',
+    hasLimit &&
+      isSet('enforceQuota', 'false') &&
+      'the limits have no effect with enforceQuota=false.',
+    plan.sharedPath !== undefined && `others than ${user} can use ${plan.sharedPath}.`,
+  ].filter((it) => it !== false);
+}
