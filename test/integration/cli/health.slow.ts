@@ -3,11 +3,13 @@
  * the commands that `status` prints make it go away.
  */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
 import { connect } from '../../../node/client/library/index.ts';
 import type { Finding, Verdict } from '../../../node/core/boards/finding.ts';
 import { withLogin } from '../../helpers/admin/admin-port.ts';
 import { WebUiClient } from '../../helpers/admin/web-ui.ts';
+import { LOGIN_MODULE } from '../../helpers/clients/login-client.ts';
 import { asInstalled, runPicket } from '../../helpers/commands/run-picket.ts';
 import {
   awaitStatus,
@@ -97,11 +99,14 @@ fullRunTest('a full tree, a missing user, and a board that requires no login', a
   await awaitStatus(a, NO_PROBLEM);
 
   const input = 'a long password\n';
-  const password = ' --password-file -';
-  for (const board of [a, b]) await board.succeeds(`user add ana${password}`, /^/, { input });
+  for (const board of [a, b]) {
+    const text = `Server { ${LOGIN_MODULE} user_ana="${input.trim()}"; };`;
+    fs.writeFileSync(board.path('jaas.conf'), text, { mode: 0o600 });
+    board.set(`picket.sasl.jaasFile=${board.path('jaas.conf')}`);
+  }
   const [list, add] = await awaitProblem(c, 'settings-differ', /list of users .* on server 3/);
   assert.deepEqual((await webVerdict(c, false)).findings, []);
-  assert.doesNotMatch(await paste(c, list), /\bana\b/);
+  assert.match(await paste(c, list), /ana is only in the JAAS file of servers 1 and 2/);
   await paste(c, add?.replace('NAME', 'ana'), '', input);
   await awaitStatus(a, NO_PROBLEM);
 

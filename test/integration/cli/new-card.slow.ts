@@ -63,9 +63,7 @@ describe('the new card of a member', () => {
   const skip = !isInstalled('script') && 'needs script, for a terminal';
   it('is not started by a setting, a user, or an unconfirmed restart', { skip }, async () => {
     await card.succeeds('config set maxClientCnxns=77', /not running/);
-    await card.succeeds('user add app --password-file -', /not running/, {
-      input: 'long secret\n',
-    });
+    await card.refuses('user add app', ExitCode.unreachable, /server has a quorum/);
     const line = [process.execPath, MAIN, 'restart', '--config', card.file].map(shellQuote);
     const terminal = new Program('script', ['-qec', line.join(' '), '/dev/null'], card.options);
     await terminal.waitFor(/never set up.* init .* join --replace .*\[y\/N\]/s);

@@ -127,6 +127,8 @@ test('one command on any board changes the users of all', async (t) => {
     t.after(() => earlier.close());
     await a.succeeds('user add top --subtree /top --close-parents', /Only programs on the boards/);
     await earlier.lock('/locks/pump', () => undefined);
+    const user = await open(b, 'kim', passwordIn(await a.succeeds('user add kim')));
+    await assert.rejects(user.create('/new'), { code: 'NoAuth' });
     const { acl } = await earlier.getAcl('/');
     assert.deepEqual(
       acl.map(Object.values).map((it) => it.sort().join()),

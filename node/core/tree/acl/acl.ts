@@ -16,7 +16,7 @@ export interface Acl {
 export type AclList = readonly Acl[];
 
 export const ANYONE: Id = { scheme: 'world', id: 'anyone' };
-/** Every client on a member's board. Unlike an `ip` entry, this follows a change of address. */
+/** The clients on the members' boards, except users. Unlike `ip`, it follows a new address. */
 export const BOARDS_ID: Id = { scheme: 'picket', id: 'boards' };
 export const OPEN_ACL_UNSAFE: AclList = [{ perms: Perms.all, id: ANYONE }];
 export const READ_ACL_UNSAFE: AclList = [{ perms: Perms.read, id: ANYONE }];

@@ -96,7 +96,8 @@ export class AccessControl {
   }
 
   /** Whether a client has `BOARDS_ID`. Until Picket's access is used, ids are ZooKeeper's. */
-  isBoardClient(address: string): boolean {
+  isBoardClient(address: string, ids: Ids): boolean {
+    if (ids.some(({ scheme }) => scheme === 'sasl')) return false;
     return (this.isClosed || this.document !== EMPTY_ACCESS) && this.isMemberAddress(address);
   }
 

@@ -179,7 +179,7 @@ export class ClientLogin {
   }
 
   private updateBoardsId(): void {
-    const isBoard = this.host.access.isBoardClient(this.address);
+    const isBoard = this.host.access.isBoardClient(this.address, this.ids);
     if (isBoard === this.ids.includes(BOARDS_ID)) return;
     this.ids = isBoard ? (addIds(this.ids, [BOARDS_ID]) ?? this.ids) : loginsOf(this.ids);
   }
@@ -240,6 +240,7 @@ export class ClientLogin {
 
   private accept(ids: Ids, reply: Reply): void {
     this.ids = ids;
+    this.updateBoardsId();
     if (this.isAdmitted || !this.mayBeAdmitted) return void this.connection.write(reply);
     this.heldReply = reply;
     this.review();

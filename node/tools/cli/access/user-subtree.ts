@@ -63,7 +63,7 @@ function describe({ user, path, closeParents }: SubtreeRequest, plan: SubtreePla
   return [
     ...lines,
     closeParents
-      ? `Only programs on the boards can now write to ${parents}.`
+      ? `Only programs on the boards, without a user's login, can now write to ${parents}.`
       : `Every client can still write to ${parents}; --close-parents leaves that to the boards.`,
   ];
 }

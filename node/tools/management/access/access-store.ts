@@ -54,7 +54,9 @@ export class AccessStore {
     work: (store: AccessStore, ensemble: EnsembleAccess) => Promise<T>,
   ): Promise<T> {
     const ensemble = await accessEnsemble(board);
-    return await ensemble.withClient(undefined, async (client) => {
+    let isConnected = false;
+    const result = ensemble.withClient(undefined, async (client) => {
+      isConnected = true;
       // To anyone else, the lists would look empty.
       if (!(await client.whoAmI()).some(({ scheme }) => scheme === 'super'))
         throw new CommandError(
@@ -63,6 +65,13 @@ export class AccessStore {
           `After an upgrade, first run ${boardCommand(board, 'restart')}`,
         );
       return await work(new AccessStore(board, client), ensemble);
+    });
+    return await result.catch((error: unknown) => {
+      const isUnreachable =
+        error instanceof CommandError && error.exitCode === ExitCode.unreachable;
+      if (isConnected || !isUnreachable) throw error;
+      const remedy = 'Nothing was changed; this command needs a board whose server has a quorum';
+      throw new CommandError(error.message, error.exitCode, remedy);
     });
   }
 

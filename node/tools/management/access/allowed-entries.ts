@@ -37,10 +37,6 @@ export function covers(outer: string, inner: string): boolean {
   return rangeBits(inner)?.startsWith(rangeBits(outer) ?? '?') === true;
 }
 
-export function isSameEntry(a: string, b: string): boolean {
-  return rangeBits(a) === rangeBits(b);
-}
-
 function formatAddress(bits: string): string {
   const groups = (size: number): number[] =>
     Array.from(bits.matchAll(new RegExp(`.{${size}}`, 'g')), ([it]) => Number.parseInt(it, 2));
