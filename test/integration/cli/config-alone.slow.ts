@@ -106,6 +106,18 @@ test('an open broker is refused when it is added or the ensemble closed, never l
   await board.succeeds('config set --force picket.mqtt.public=true');
   await board.succeeds('config set --force picket.mqtt.writable=/home', /can write to \/home/);
   await refuses('config unset --force picket.mqtt.public', /has no login/);
+
+  // The tree can close the ensemble too.
+  await board.succeeds('config unset --force picket.access');
+  await board.succeeds('access close --yes');
+  assert.doesNotMatch(board.read(), /picket\.access/);
+  await refuses('config unset --force picket.mqtt.public', /has no login/);
+  board.set(
+    'picket.access=closed',
+    'picket.mqtt.public',
+    'picket.mqtt.url=mqtt://a:hunter2@127.0.0.1',
+  );
+  assert.doesNotMatch((await check('--broker')).output, /hunter2/);
 });
 
 async function startBoard(t: TestContext, ...lines: string[]) {

@@ -154,6 +154,16 @@ test('the ports of a closed server', { skip: namespacesSkipReason() }, async (t)
       const { status, text } = await httpRequest(port, path);
       assert.deepEqual([status, JSON.parse(text).error.endsWith(ALLOW)], [401, true], path);
     }
+    const countRefusals = async (): Promise<number> => {
+      const { refused } = JSON.parse(await picket('allow', '--json'));
+      assert.equal(refused[0].address, LAPTOP_ADDRESS);
+      return refused[0].count;
+    };
+    const count = await countRefusals();
+    await ask(client, 'dump');
+    await httpRequest(registry, '/ISoS');
+    await httpRequest(registry, '/ISoS', PROXIED);
+    assert.equal(await countRefusals(), count + 2);
   });
 
   await t.test('an allowed address gets everything, until it is removed', async () => {

@@ -8,6 +8,7 @@ import { checkFile, isForcible, isRefusedIfNew } from '../../management/checks/j
 import { isClosedByKeys, refuseOpenBroker } from '../../management/checks/open-broker.ts';
 import { listLocalPorts, probePorts } from '../../management/checks/port-findings.ts';
 import { CommandError } from '../../management/command/command-error.ts';
+import { queryOwnServer } from '../../management/members/ensemble-state.ts';
 import { checkFileAccess } from '../check/file-access.ts';
 
 /** Returns the warnings that the change adds. Throws CommandError if it would not work. */
@@ -59,7 +60,9 @@ async function checkBroker(board: LocalBoard, before: PeerConfig, after: PeerCon
     after.mqtt?.writes?.subtrees.some((it) => !before.mqtt?.writes?.subtrees.includes(it));
   const isBeingClosed = isClosedByKeys(after) && !isClosedByKeys(before);
   if (exposed(before) === exposed(after) && !isWidened && !isBeingClosed) return;
-  if (isClosedByKeys(after)) await refuseOpenBroker(after.mqtt);
+  // Only the running server knows whether `picket access close` has closed the ensemble.
+  if (isClosedByKeys(after) || (await queryOwnServer(board))?.access === 'closed')
+    await refuseOpenBroker(after.mqtt);
 }
 
 function listOwnPorts({ server }: LocalBoard, before: ConfigReadResult): number[] {

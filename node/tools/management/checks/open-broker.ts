@@ -7,6 +7,7 @@ import type { MqttConfig, PeerConfig } from '../../../common/config/peer-config.
 import { helpCommand } from '../../../common/formats/command-text.ts';
 import { SILENT_LOG } from '../../../core/log-sink.ts';
 import { type BridgeAccess, describeBridge } from '../../../server/admin/words/access-report.ts';
+import { isBrokerUrl } from '../../../server/mqtt/broker-link.ts';
 import { BRIDGE_LIMITS } from '../../../server/mqtt/limits.ts';
 import { MqttLink } from '../../../server/mqtt/link.ts';
 import { stateFilter } from '../../../server/mqtt/topics.ts';
@@ -39,7 +40,9 @@ export async function refuseOpenBroker(
   mqtt: MqttConfig | undefined,
   remedies: BrokerRemedies = KEY_REMEDIES,
 ): Promise<void> {
-  if (mqtt !== undefined) await refuseOpenBridge(describeBridge(mqtt), mqtt.tls, remedies);
+  // An invalid URL is reported as such, and may contain a password.
+  if (mqtt === undefined || !isBrokerUrl(mqtt.url)) return;
+  await refuseOpenBridge(describeBridge(mqtt), mqtt.tls, remedies);
 }
 
 /** The same for any member's bridge. `tls` has the CA of its broker. */
