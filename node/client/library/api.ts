@@ -167,7 +167,7 @@ export interface ZnodeKind {
   readonly container?: boolean | undefined;
   /** Deleted once it is childless and unchanged for this long. */
   readonly ttlMs?: number | undefined;
-  /** Default: the client's `acl`, or else open to all (with `parents`, the nearest ancestor's). */
+  /** Default: the client's `acl`, or else the parent's. */
   readonly acl?: Acl | undefined;
 }
 

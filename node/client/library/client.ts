@@ -1,7 +1,6 @@
 /** Implements `Client`: validates arguments and delegates each call to its implementation. */
 
 import { OpCode } from '../../core/request/op-code.ts';
-import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
 import { childPath } from '../../core/tree/path.ts';
 import { ZooKeeperError } from '../session/client-error.ts';
 import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
@@ -198,7 +197,7 @@ export class LibraryClient implements api.Client {
       data: toBytes(data),
       flags: toCreateMode(options),
       ttlMs: options.ttlMs,
-      acl: connection.aclOrDefault(options.acl) ?? (options.parents ? undefined : OPEN_ACL_UNSAFE),
+      acl: connection.aclOrDefault(options.acl),
       parents: options.parents ? plainParents : undefined,
       isProtected: options.protected ?? true,
     };

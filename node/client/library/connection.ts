@@ -127,6 +127,7 @@ export class Connection {
       () => this.session,
       () => this.describeOutage(),
       this.chroot,
+      this.logins,
     );
     this.session = this.openSession();
     // The resolver belongs to the process, and runs on the system's clock.

@@ -5,7 +5,13 @@ import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode, isEphemeralMode, isSequentialMode } from '../../core/request/requests.ts';
 import { SessionId } from '../../core/session-id.ts';
-import { type AclList, Perms } from '../../core/tree/acl/acl.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
+import {
+  CONTENDER_ACL,
+  grantsDelete,
+  INHERITED_ACL,
+  isInherited,
+} from '../../core/tree/acl/inheritance.ts';
 import { childPath, nameOf, parentOf } from '../../core/tree/path.ts';
 import { MultiError, ZooKeeperError } from '../session/client-error.ts';
 import { formatHostPort } from '../session/connect-string.ts';
@@ -16,10 +22,12 @@ import type { Created } from './api.ts';
 import { badArguments } from './arguments.ts';
 import { Connection } from './connection.ts';
 import { type Deadline, NO_DEADLINE } from './deadline.ts';
-import { isError, PicketError, withOutcome } from './errors.ts';
+import { isError, isPlainNoAuth, PicketError, withOutcome } from './errors.ts';
+import { requireParent, unmask, withAcls } from './parent-acls.ts';
 import { type Parent, type ParentPolicy, plainParents } from './parents.ts';
 import { nullIfMissing, readChildren } from './reads.ts';
 import { toStat } from './records.ts';
+import type { Request } from './request-queue.ts';
 import type { Session } from './session.ts';
 
 const CLEANUP_RETRY_MS = 500;
@@ -28,7 +36,7 @@ export interface NewZnode {
   readonly path: string;
   readonly data: Uint8Array;
   readonly flags: number;
-  /** Undefined inherits the ACL of the nearest ancestor. */
+  /** Undefined inherits the parent's ACL. */
   readonly acl: AclList | undefined;
   readonly ttlMs?: number | undefined;
   /** If set, missing ancestors are created. */
@@ -64,18 +72,16 @@ export async function createZnode(
     ? childPath(parent, `_c_${connection.env.uuid()}-${nameOf(znode.path)}`)
     : znode.path;
   checkInsideChroot(connection, path, znode.flags);
-  const acl = znode.acl ?? (await inheritedAcl(connection, parent, deadline));
+  const parentsAcl = znode.acl ?? INHERITED_ACL;
+  const acl = znode.acl ?? (znode.isContender ? CONTENDER_ACL : INHERITED_ACL);
   // A container that has never had a child is never deleted. So a missing container, and its
   // missing ancestors, are created in one transaction with the znode.
-  const isAtomic = parents?.(parent, acl, undefined).flags === CreateMode.container;
+  const isAtomic = parents?.(parent, parentsAcl, undefined).flags === CreateMode.container;
   let ancestors: Ancestor[] = [];
   for (;;) {
-    if (znode.isContender) {
-      // Deleting needs permission on the parent. The parent's ACL equals `acl` if `acl` was
-      // inherited, or if the parent is missing and will be created with it.
-      const existing = znode.acl && (await readAcl(connection, parent, deadline));
-      checkGrantsDelete(parent, existing ?? acl);
-    }
+    // Deleting needs permission on the parent. A missing parent will be created with `acl`.
+    if (znode.isContender && znode.acl)
+      checkGrantsDelete(parent, (await readAcl(connection, parent, deadline)) ?? acl);
     try {
       const complete = { ...znode, path, acl, isProtected };
       const created = await createOnce(connection, complete, ancestors, deadline);
@@ -87,13 +93,18 @@ export async function createZnode(
         ancestors = ancestors.slice(index + 1);
         continue;
       }
+      // The leader does not say why it has refused a contender.
+      if (acl === CONTENDER_ACL && isPlainNoAuth(error)) {
+        const existing = await readAcl(connection, parentOf(ancestors[0]?.path ?? path), deadline);
+        if (existing !== null) checkGrantsDelete(parent, existing);
+      }
       if (parents === undefined || !isError(error, 'NoNode'))
         throw blameAncestor(error, parentOf(ancestors[index]?.path ?? path));
     }
     const missing = parentOf(ancestors[0]?.path ?? path);
     if (isAtomic && missing !== '/')
-      ancestors.unshift(await describeAncestor(connection, missing, parents, acl, deadline));
-    else await ensurePath(connection, missing, parents, acl, deadline);
+      ancestors.unshift(await describeAncestor(connection, missing, parents, parentsAcl, deadline));
+    else await ensurePath(connection, missing, parents, parentsAcl, deadline);
   }
 }
 
@@ -131,33 +142,23 @@ export function checkInsideChroot({ chroot }: Connection, path: string, flags: n
 }
 
 /**
- * The ACL of the znode, or of its nearest ancestor that exists. `fallback` replaces the entries
- * that the client may not see.
+ * The ACL for a missing ancestor whose nearest existing one is at or above `path`. `znodeAcl` is
+ * that of the new znode. If it is explicit, it replaces the entries that the client may not see.
  */
-export async function inheritedAcl(
+async function inheritedAcl(
   connection: Connection,
   path: string,
   deadline: Deadline,
-  fallback?: AclList,
+  znodeAcl: AclList,
 ): Promise<AclList> {
+  if (isInherited(znodeAcl)) return znodeAcl;
   const acl = await readAcl(connection, path, deadline).catch((error) => {
-    if (fallback !== undefined && isError(error, 'NoAuth')) return fallback;
+    if (isError(error, 'NoAuth')) return znodeAcl;
     throw error;
   });
-  if (acl === null) {
-    if (path === '/') await createChroot(connection, fallback, deadline);
-    return await inheritedAcl(connection, parentOf(path), deadline, fallback);
-  }
-  // Without the admin permission, servers replace password hashes with "x".
-  const [login, ...others] = connection.logins;
-  const user = login !== undefined && others.length === 0 && 'user' in login ? login.user : null;
-  return acl.flatMap(({ id, perms }) => {
-    if (id.scheme !== 'digest' || !id.id.endsWith(':x')) return { id, perms };
-    if (id.id === `${user}:x`) return { id: { scheme: 'auth', id: '' }, perms };
-    if (fallback !== undefined) return fallback;
-    const detail = 'inheriting this ACL needs its admin permission; grant that, or give an ACL';
-    throw new PicketError('NoAuth', { path, detail });
-  });
+  if (acl !== null) return unmask(acl, connection.logins, znodeAcl) ?? znodeAcl;
+  if (path === '/') await createChroot(connection, znodeAcl, deadline, znodeAcl);
+  return await inheritedAcl(connection, parentOf(path), deadline, znodeAcl);
 }
 
 async function readAcl(
@@ -175,7 +176,7 @@ async function readAcl(
 
 /** Explains a NoAuth. The ancestor is often one that another program has created as a side effect. */
 function blameAncestor(error: unknown, ancestor: string): unknown {
-  if (!isError(error, 'NoAuth')) return error;
+  if (!isPlainNoAuth(error)) return error;
   const detail =
     `the ACL of ${JSON.stringify(ancestor)} keeps this client from creating znodes below it; ` +
     'have its owner share it with setAcl, use another path, or check the login';
@@ -183,7 +184,7 @@ function blameAncestor(error: unknown, ancestor: string): unknown {
 }
 
 function checkGrantsDelete(path: string, acl: AclList): void {
-  if (acl.some(({ perms }) => (perms & Perms.delete) !== 0)) return;
+  if (grantsDelete(acl)) return;
   const detail = 'the ACL grants delete to nobody, so a lock could not be released; add "d" to it';
   throw new PicketError('NoAuth', { path, detail });
 }
@@ -194,17 +195,19 @@ async function createOnce(
   ancestors: readonly Ancestor[],
   deadline: Deadline,
 ): Promise<CreatedInSession> {
-  const { path, data, flags, acl, ttlMs = 0, isProtected, isContender } = znode;
+  const { path, data, flags, ttlMs = 0, isProtected, isContender } = znode;
   const isEphemeral = isEphemeralMode(flags);
   const isFindable = isProtected || flags === CreateMode.ephemeral;
   let sendingSession: Session | undefined;
   let isInDoubt = false;
-  const send = async (client: ZooKeeperClient, session: Session): Promise<CreatedInSession> => {
+  const send: Request<CreatedInSession>['send'] = async (client, session, acls) => {
+    const acl = acls.at(-1) ?? znode.acl;
     sendingSession = session;
     const sentAtMs = client.env.nowMs();
     const created = await (ancestors.length > 0
-      ? sendWithAncestors(client, znode, ancestors)
-      : (znode.send?.(client, acl) ?? client.create2(path, data, { flags, acl, ttlMs })));
+      ? sendWithAncestors(client, znode, ancestors, acls)
+      : (znode.send?.(client, acl) ??
+        client.create2(path, data, { flags, acl: requireParent(path, acl), ttlMs })));
     session.lease.confirmWrite(sentAtMs);
     return { path: created.path, stat: toStat(created.stat), session };
   };
@@ -215,7 +218,7 @@ async function createOnce(
         return await connection.write(path, deadline, send, session, {
           isRecoverable: isContender,
           isAlwaysResent: isFindable,
-          aclChanges: [...ancestors, { path, acl }],
+          aclChanges: [...ancestors, { path, acl: znode.acl }],
         });
       } catch (error) {
         if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)
@@ -246,12 +249,13 @@ async function sendWithAncestors(
   client: ZooKeeperClient,
   { path, data, flags, acl }: NewZnode & { readonly acl: AclList },
   ancestors: readonly Ancestor[],
+  acls: readonly AclList[],
 ): Promise<CreatedNode> {
   const ops = [
     ...ancestors.map((it) => createRequest(OpCode.create, it.path, '', it)),
     createRequest(OpCode.create, path, data, { flags, acl }),
   ];
-  const results = await client.multi(ops).catch((error) => {
+  const results = await client.multi(withAcls(ops, acls)).catch((error) => {
     // The index of an operation would mean nothing to the caller.
     throw error instanceof MultiError ? new ZooKeeperError(error.code, error.path) : error;
   });
@@ -299,7 +303,8 @@ async function ensurePath(
     return await createChroot(connection, acl, deadline, znodeAcl);
   }
   const { flags, acl } = await describeAncestor(connection, path, parents, znodeAcl, deadline);
-  const send = (client: ZooKeeperClient) => client.create(path, '', { flags, acl });
+  const send: Request<string>['send'] = async (client, _session, [final = acl]) =>
+    client.create(path, '', { flags, acl: requireParent(path, final) });
   for (;;) {
     try {
       await connection.read(path, deadline, send, undefined, { aclChanges: [{ path, acl }] });
@@ -329,7 +334,7 @@ async function createChroot(
   connection: Connection,
   acl: AclList | undefined,
   deadline: Deadline,
-  fallback?: AclList,
+  znodeAcl: AclList,
 ): Promise<void> {
   const { serverList, chroot, options, logins, listeners, dial, env } = connection;
   if (chroot === '') return;
@@ -351,7 +356,7 @@ async function createChroot(
       dial,
       env,
     );
-    const chrootAcl = acl ?? (await inheritedAcl(outer, chroot, outerDeadline, fallback));
+    const chrootAcl = acl ?? (await inheritedAcl(outer, chroot, outerDeadline, znodeAcl));
     await ensurePath(outer, chroot, plainParents, chrootAcl, outerDeadline);
   } catch (error) {
     // If the client is closed, the `sync` below reports that.

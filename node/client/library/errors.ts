@@ -93,6 +93,11 @@ export function isError<Code extends ErrorCode>(
   return error instanceof PicketError && (codes.length === 0 || codes.includes(error.code));
 }
 
+/** Whether an ACL has refused the request, and nothing more is known. */
+export function isPlainNoAuth(error: unknown): error is PicketError<'NoAuth'> {
+  return isError(error, 'NoAuth') && error.detail === MESSAGES.NoAuth;
+}
+
 export function isErrorCode(name: string): name is ErrorCode {
   return Object.hasOwn(MESSAGES, name);
 }

@@ -1,8 +1,10 @@
 /** Checks that an existing znode is as private as the caller of a write expects. */
 
+import type { NodeAcl } from '../../common/jute/reply-decoder.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { type AclList, Perms } from '../../core/tree/acl/acl.ts';
 import { rangeBits } from '../../core/tree/acl/ip-match.ts';
+import { parentOf } from '../../core/tree/path.ts';
 import { hasCode, ZooKeeperError } from '../session/client-error.ts';
 import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
 import type { Identity } from './api.ts';
@@ -13,6 +15,8 @@ import { nullIfMissing } from './reads.ts';
 export interface AclChange {
   readonly path: string;
   readonly acl: AclList;
+  /** The operation's index in the application's transaction. */
+  readonly index?: number;
 }
 
 export function needsReaderCheck(acl: AclList): boolean {
@@ -23,6 +27,7 @@ export function needsReaderCheck(acl: AclList): boolean {
 export class ReaderCheck {
   private readonly client: ZooKeeperClient;
   private readonly stored = new Map<string, Promise<AclList | null>>();
+  private readonly parents = new Map<string, Promise<NodeAcl>>();
   private readonly expected = new Map<string, readonly AclList[]>();
   private synced: Promise<unknown> | undefined;
   private identities: Promise<Identity[]> | undefined;
@@ -67,6 +72,16 @@ export class ReaderCheck {
       `the existing znode lets ${JSON.stringify(labelOf(other))} read, unlike the option acl; ` +
       'call setAcl first, or omit acl';
     throw new PicketError('InvalidACL', { path, detail });
+  }
+
+  /** The current ACL of the znode's parent. A stale one could make the znode public. */
+  async readParentAcl(path: string): Promise<NodeAcl> {
+    this.synced ??= this.client.sync('/');
+    // The parent of "/" is above the chroot.
+    const key = path === '/' ? '' : parentOf(path);
+    const reply = this.parents.get(key) ?? this.client.getParentAcl(path);
+    this.parents.set(key, reply);
+    return (await Promise.all([this.synced, reply]))[1];
   }
 
   /** An ACL that the servers hide from this client counts as empty, and so passes. */

@@ -8,11 +8,14 @@
 import { ErrorCode as WireCode } from '../../core/request/error-code.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
+import { isInherited } from '../../core/tree/acl/inheritance.ts';
 import { hasCode, MultiError, NotAppliedError, ZooKeeperError } from '../session/client-error.ts';
 import { delay } from '../session/environment.ts';
 import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
+import type { Login } from './api.ts';
 import { awaitBriefly, type Deadline, interruptionOf, onDeadline } from './deadline.ts';
 import { describeMissingChroot, type ErrorCode, isErrorCode, PicketError } from './errors.ts';
+import { resolveAcls } from './parent-acls.ts';
 import { type AclChange, ReaderCheck } from './readers.ts';
 import type { Session } from './session.ts';
 
@@ -34,7 +37,8 @@ export interface Request<T> extends RequestDetails {
   readonly isRepeatable: boolean;
   /** If set, the request is bound to this session, and fails with SessionExpired once it ends. */
   readonly session?: Session | undefined;
-  send(client: ZooKeeperClient, session: Session): Promise<T>;
+  /** `acls` has the ACL to send for each of `aclChanges`. */
+  send(client: ZooKeeperClient, session: Session, acls: readonly AclList[]): Promise<T>;
 }
 
 interface Call {
@@ -48,6 +52,8 @@ interface Call {
   isResent?: true;
   /** `undecided`: the result of the check depends on an earlier request that was not sent yet. */
   readerCheck: 'due' | 'undecided' | 'passed';
+  /** Set once the client itself has replaced the placeholders for the parents' ACLs. */
+  acls?: readonly AclList[] | undefined;
 }
 
 /** A call of the application that takes several requests. */
@@ -80,6 +86,7 @@ export class RequestQueue {
   private readonly currentSession: () => Session;
   private readonly describeOutage: () => string;
   private readonly chroot: string;
+  private readonly sentLogins: readonly Login[];
   private waiting = new Set<Call>();
   /** Oldest first, by the deadline that all requests of a series share. */
   private readonly series = new Map<Deadline, Series>();
@@ -92,7 +99,13 @@ export class RequestQueue {
   private closedCode: ErrorCode | undefined;
   private closedBy: PicketError | undefined;
 
-  constructor(currentSession: () => Session, describeOutage: () => string, chroot: string) {
+  constructor(
+    currentSession: () => Session,
+    describeOutage: () => string,
+    chroot: string,
+    sentLogins: readonly Login[],
+  ) {
+    this.sentLogins = sentLogins;
     this.currentSession = currentSession;
     this.describeOutage = describeOutage;
     this.chroot = chroot;
@@ -109,7 +122,6 @@ export class RequestQueue {
         const refusal = this.refusalOf(request, series) ?? interruptionOf(deadline);
         if (refusal !== undefined) return reject(refusal);
         const order = this.nextOrder++;
-        const isReady = request.readers === undefined;
         const added: Call = {
           request,
           order,
@@ -117,13 +129,13 @@ export class RequestQueue {
           reject,
           isSettled: false,
           isSent: false,
-          readerCheck: isReady ? 'passed' : 'due',
+          readerCheck: request.readers === undefined ? 'passed' : 'due',
         };
         call = added;
         cancel = onDeadline(deadline, (code) => this.fail(added, code));
         if (request.isLogin) this.logins.push(added);
         if (this.logins.length > 0) this.addAroundLogins(added, series);
-        else if (this.waiting.size === 0 && isReady && this.canSend) this.send(added);
+        else if (this.waiting.size === 0 && this.canSend && this.isChecked(added)) this.send(added);
         else if (this.waiting.add(added).size === 1) this.sendWaiting();
       })) as T;
     } catch (failure) {
@@ -169,6 +181,7 @@ export class RequestQueue {
       if (refusal !== undefined) this.fail(call, refusal);
       // The ACL may have changed during an outage.
       else if (call.request.readers !== undefined) call.readerCheck = 'due';
+      call.acls = undefined;
     }
     this.sendWaiting();
   }
@@ -207,6 +220,15 @@ export class RequestQueue {
     );
   }
 
+  private isChecked(call: Call): boolean {
+    return call.readerCheck === 'passed' && !this.needsParentAcls(call);
+  }
+
+  private needsParentAcls({ request, acls }: Call): boolean {
+    if (acls !== undefined || this.currentSession().client.leaderInheritsAcls) return false;
+    return request.aclChanges?.some(({ acl }) => isInherited(acl)) === true;
+  }
+
   private refusalOf({ session }: Request<unknown>, series?: Series): ErrorCode | undefined {
     const current = this.currentSession();
     // A series may finish while the client closes.
@@ -234,7 +256,7 @@ export class RequestQueue {
   private sendWaiting(): void {
     for (const call of this.waiting) {
       if (!this.canSend) return;
-      if (call.readerCheck !== 'passed') return this.checkReaders();
+      if (!this.isChecked(call)) return this.checkReaders();
       if (call === this.logins[0]) {
         if ((this.oldestSeries?.order ?? call.order) < call.order) return;
         // A write that has to be resent would follow the login, and get its permissions.
@@ -253,6 +275,9 @@ export class RequestQueue {
     const check = async (call: Call, path: string, readers: AclList): Promise<void> => {
       call.readerCheck = (await round.check(path, readers)) ? 'passed' : 'undecided';
     };
+    const inherit = async (call: Call, changes: readonly AclChange[]): Promise<void> => {
+      call.acls = await resolveAcls(round, changes, this.sentLogins);
+    };
     const checks: Promise<void>[] = [];
     let count = 0;
     for (const call of this.waiting) {
@@ -265,6 +290,8 @@ export class RequestQueue {
       if (isDue && readers !== undefined) {
         checks.push(check(call, path, readers).catch((it) => this.onFailure(call, session, it)));
       }
+      if (this.needsParentAcls(call))
+        checks.push(inherit(call, aclChanges).catch((it) => this.onFailure(call, session, it)));
       for (const change of aclChanges) round.expect(change);
     }
     this.checking = Promise.all(checks).then(() => {
@@ -289,7 +316,8 @@ export class RequestQueue {
       session.lease.repliedAtMs = session.client.env.nowMs();
       if (this.waiting.size > 0) this.sendWaiting();
     };
-    call.request.send(session.client, session).then(
+    const acls = call.acls ?? call.request.aclChanges?.map(({ acl }) => acl) ?? [];
+    call.request.send(session.client, session, acls).then(
       (value) => {
         call.resolve(value);
         onSettled();

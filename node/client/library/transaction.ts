@@ -2,7 +2,8 @@
 
 import { OpCode } from '../../core/request/op-code.ts';
 import type { MultiOp, SetDataRequest } from '../../core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
+import { INHERITED_ACL } from '../../core/tree/acl/inheritance.ts';
 import type { Stat as WireStat } from '../../core/tree/stat.ts';
 import type { TxnResult } from '../../core/tree/txn-result.ts';
 import { MultiError } from '../session/client-error.ts';
@@ -21,9 +22,10 @@ import {
 import type { Connection } from './connection.ts';
 import { checkInsideChroot } from './create.ts';
 import { isError, PicketError } from './errors.ts';
-import type { AclChange } from './readers.ts';
+import { aclChangesOf, withAcls } from './parent-acls.ts';
 import { HeldLock } from './recipes/held-lock.ts';
 import { KIND_RULES, toBytes, toCreateMode, toStat } from './records.ts';
+import type { Session } from './session.ts';
 
 interface Versioned {
   readonly version?: number | undefined;
@@ -32,7 +34,6 @@ interface Versioned {
 export class TransactionBuilder implements Transaction {
   readonly #connection: Connection;
   private readonly ops: MultiOp[] = [];
-  private readonly aclChanges: AclChange[] = [];
   private readonly guardIndexes = new Set<number | undefined>();
 
   constructor(connection: Connection) {
@@ -55,11 +56,10 @@ export class TransactionBuilder implements Transaction {
   create(path: string, data: Data = '', options: ZnodeKind = {}): this {
     checkOptions(options, KIND_RULES);
     checkPath(path, options.sequential);
-    const acl = this.#connection.aclOrDefault(options.acl) ?? OPEN_ACL_UNSAFE;
+    const acl = this.#connection.aclOrDefault(options.acl) ?? INHERITED_ACL;
     const settings = { flags: toCreateMode(options), acl, ttlMs: options.ttlMs ?? 0 };
     checkInsideChroot(this.#connection, path, settings.flags);
     this.ops.push(createRequest(OpCode.create, path, toBytes(data), settings));
-    this.aclChanges.push({ path, acl });
     return this;
   }
 
@@ -70,7 +70,6 @@ export class TransactionBuilder implements Transaction {
 
   delete(path: string, options?: Versioned): this {
     this.ops.push({ type: OpCode.delete, ...target(path, options) });
-    this.aclChanges.push({ path, acl: [] });
     return this;
   }
 
@@ -83,15 +82,10 @@ export class TransactionBuilder implements Transaction {
       // A guard names the lock that the transaction relies on, and the servers check it.
       const isGuarded = this.guardIndexes.size > 0;
       const deadline = isGuarded ? connection.deadline(options) : connection.writeDeadline(options);
-      const results = await connection.write(
-        undefined,
-        deadline,
-        (it) => it.multi(ops),
-        undefined,
-        {
-          aclChanges: [...this.aclChanges],
-        },
-      );
+      const aclChanges = aclChangesOf(ops);
+      const send = (client: ZooKeeperClient, _session: Session, acls: readonly AclList[]) =>
+        client.multi(withAcls(ops, acls));
+      const results = await connection.write(undefined, deadline, send, undefined, { aclChanges });
       return results.map(({ path, stat }, index) => ({
         path: path ?? ops[index]?.path ?? '',
         stat: stat === null ? null : toStat(stat),

@@ -38,6 +38,7 @@ import {
 import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../../core/request/sync-probe.ts';
 import { SESSION_TIMING } from '../../core/session-timing.ts';
 import type { AclList, Id } from '../../core/tree/acl/acl.ts';
+import { parentOf } from '../../core/tree/path.ts';
 import type { Stat } from '../../core/tree/stat.ts';
 import type { Data } from '../../core/tree/txn.ts';
 import type { TxnResult } from '../../core/tree/txn-result.ts';
@@ -159,6 +160,11 @@ export class ZooKeeperClient {
   /** While true, a new request could overtake an interrupted write that its caller will resend. */
   get isReplaying(): boolean {
     return this.session.isReplaying;
+  }
+
+  /** Whether a create on this connection may send `INHERITED_ACL`. Only with `onReplayed`. */
+  get leaderInheritsAcls(): boolean {
+    return this.session.leaderInheritsAcls;
   }
 
   /** When this process last resumed sending after a pause of more than two ping intervals. */
@@ -291,6 +297,12 @@ export class ZooKeeperClient {
       path,
       decodeGetAclReply,
     );
+  }
+
+  /** The ACL of the parent of `path`, also if that is above the chroot. */
+  getParentAcl(path: string): Promise<NodeAcl> {
+    const request = { type: OpCode.getAcl, path: parentOf(this.calls.prepend(path)) } as const;
+    return this.calls.call(request, parentOf(path), decodeGetAclReply);
   }
 
   /** `version` is compared with the ACL version (`aversion`). */

@@ -132,6 +132,7 @@ export class ZooKeeperSession {
   abandoned: AbandonedSession | undefined;
   /** What the current connection's server has last announced. */
   private canReplay = false;
+  leaderInheritsAcls = false;
   private readonly interrupted = new InterruptedWrites();
   private readonly options: SessionOptions;
   private readonly env: Environment;
@@ -402,6 +403,7 @@ export class ZooKeeperSession {
           readOnly: this.options.canBeReadOnly,
           hasReadOnly: true,
           wantsReplay: this.options.onReplayed !== undefined,
+          wantsInheritance: this.options.onReplayed !== undefined,
           wantsRefusal: this.options.awaitsAdmission,
         },
         {
@@ -474,6 +476,7 @@ export class ZooKeeperSession {
       this.sendFrame(Xid.setWatches, request);
     }
     this.canReplay = response.canReplay ?? false;
+    this.leaderInheritsAcls = response.inheritsAcls ?? false;
     if (!this.interrupted.isEmpty) this.requestReplay();
     for (const call of this.queuedCalls.splice(0)) this.sendCall(call);
     // Do not read the members from a read-only server. ZooKeeper would reject a later write before
@@ -502,6 +505,11 @@ export class ZooKeeperSession {
     });
   };
 
+  private onNotice(body: JuteReader): void {
+    this.canReplay = body.boolean();
+    if (body.remaining > 0) this.leaderInheritsAcls = body.boolean();
+  }
+
   private onFrame(frame: Buffer): void {
     const body = new JuteReader(frame);
     const { xid, zxid, err } = decodeReplyHeader(body);
@@ -509,7 +517,7 @@ export class ZooKeeperSession {
     if (xid !== Xid.notification && zxid > this.lastReplyZxid) this.lastReplyZxid = zxid;
     if (xid === Xid.notification) this.onNotification(body);
     else if (xid === Xid.auth) this.onAuthReply(err);
-    else if (xid === Xid.ping && body.remaining > 0) this.canReplay = body.boolean();
+    else if (xid === Xid.ping && body.remaining > 0) this.onNotice(body);
     else if (xid === Xid.ping) this.memberWatch?.ensureWatching();
     else if (xid !== Xid.setWatches) this.onReply(xid, err, body);
     if (err === ErrorCode.sessionClosedRequireSaslAuth && !this.isDone) {

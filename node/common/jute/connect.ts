@@ -12,6 +12,10 @@ import { JuteWriter } from './writer.ts';
 export const PASSWORD_BYTES = 16;
 /** "rply". It follows a request's last field, and replaces the response's protocol version. */
 const REPLAY_MARKER = 0x72706c79;
+/** "inhr". It follows the replay marker in a request, and the last field of a response. */
+const INHERITANCE_MARKER = 0x696e6872;
+/** Leaves space for the markers of later versions. */
+const MARKERS_MAX = 16;
 
 export interface ConnectRequest {
   /** 0 in every client so far. */
@@ -28,6 +32,8 @@ export interface ConnectRequest {
   readonly hasReadOnly: boolean;
   /** Picket only: the client asks about interrupted writes (replay.ts). Needs `hasReadOnly`. */
   readonly wantsReplay?: boolean;
+  /** Picket only: the client asks whether it may send `INHERITED_ACL`. Needs `wantsReplay`. */
+  readonly wantsInheritance?: boolean;
   /** Picket only: the client can read a `refusal`. Needs `hasReadOnly`. */
   readonly wantsRefusal?: boolean;
 }
@@ -42,6 +48,8 @@ export interface ConnectResponse {
   readonly hasReadOnly: boolean;
   /** Only in response to `wantsReplay`: every running server supports it. */
   readonly canReplay?: boolean;
+  /** Only in response to `wantsInheritance`: every leader of this connection resolves it. */
+  readonly inheritsAcls?: boolean;
   /** Only in response to `wantsRefusal`: a closed ensemble has not admitted the connection yet. */
   readonly refusal?: Refusal | undefined;
 }
@@ -56,12 +64,17 @@ export function decodeConnectRequest(frame: Buffer): ConnectRequest {
   const password = reader.bufferOrNull();
   const hasReadOnly = reader.remaining > 0;
   const readOnly = hasReadOnly && reader.lenientBoolean();
-  const nextMarker = (): number => (reader.remaining >= 4 ? reader.int() : 0);
-  const marker = nextMarker();
-  const wantsReplay = marker === REPLAY_MARKER;
-  const wantsRefusal = (wantsReplay ? nextMarker() : marker) === REFUSAL_MARKER;
+  const markers: number[] = [];
+  while (reader.remaining >= 4 && markers.length < MARKERS_MAX) markers.push(reader.int());
+  const wantsReplay = markers[0] === REPLAY_MARKER;
+  const wantsInheritance = markers.includes(INHERITANCE_MARKER);
+  const wantsRefusal = markers.includes(REFUSAL_MARKER);
   const request = { protocolVersion, lastZxidSeen, timeoutMs, session, password, readOnly };
-  const wishes = { ...(wantsReplay && { wantsReplay }), ...(wantsRefusal && { wantsRefusal }) };
+  const wishes = {
+    ...(wantsReplay && { wantsReplay }),
+    ...(wantsInheritance && { wantsInheritance }),
+    ...(wantsRefusal && { wantsRefusal }),
+  };
   return { ...request, hasReadOnly, ...wishes };
 }
 
@@ -73,6 +86,7 @@ export function encodeConnectRequest(request: ConnectRequest): Buffer {
   writer.session(request.session).buffer(request.password);
   if (request.hasReadOnly) writer.boolean(request.readOnly);
   if (request.wantsReplay) writer.int(REPLAY_MARKER);
+  if (request.wantsReplay && request.wantsInheritance) writer.int(INHERITANCE_MARKER);
   if (request.wantsRefusal) writer.int(REFUSAL_MARKER);
   return writer.patchInt(start, writer.length - 4).take();
 }
@@ -84,6 +98,7 @@ export function encodeConnectResponse(response: ConnectResponse): Buffer {
   writer.int(response.canReplay ? REPLAY_MARKER : 0);
   writer.int(response.timeoutMs).session(response.session).buffer(response.password);
   if (response.hasReadOnly) writer.boolean(response.readOnly);
+  if (response.inheritsAcls) writer.int(INHERITANCE_MARKER);
   if (response.refusal) writeRefusalBody(writer, response.refusal);
   return writer.patchInt(start, writer.length - 4).take();
 }
@@ -109,8 +124,16 @@ export function decodeConnectResponse(frame: Buffer): ConnectResponse {
   const password = reader.bufferOrNull();
   const hasReadOnly = reader.remaining > 0;
   const readOnly = hasReadOnly && reader.boolean();
+  const { remaining } = reader;
+  const inheritsAcls =
+    remaining >= 4 && frame.readInt32BE(frame.length - remaining) === INHERITANCE_MARKER;
+  if (inheritsAcls) reader.int();
   const refusal = readRefusal(reader);
   reader.finish('ConnectResponse');
-  const extensions = { ...(canReplay && { canReplay }), ...(refusal && { refusal }) };
+  const extensions = {
+    ...(canReplay && { canReplay }),
+    ...(inheritsAcls && { inheritsAcls }),
+    ...(refusal && { refusal }),
+  };
   return { timeoutMs, session, password, readOnly, hasReadOnly, ...extensions };
 }

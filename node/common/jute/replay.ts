@@ -53,8 +53,14 @@ export function decodeReplay(body: JuteReader): Map<number, Buffer> | undefined 
   return replies;
 }
 
-/** Updates what the handshake has announced. It is a ping reply with one more byte. */
-export function writeReplayNotice(writer: JuteWriter, canReplay: boolean): void {
+/** Updates what the handshake has announced. It is a ping reply with one or two more bytes. */
+export function writeReplayNotice(
+  writer: JuteWriter,
+  canReplay: boolean,
+  inheritsAcls = false,
+): void {
   const start = beginFrame(writer, Xid.ping, -1, 0);
-  finishFrame(writer.boolean(canReplay), start);
+  writer.boolean(canReplay);
+  if (inheritsAcls) writer.boolean(true);
+  finishFrame(writer, start);
 }

@@ -107,6 +107,7 @@ export function buildLeaderInfo(
     ...buildTrailer(config),
     ...extra,
     renewsSessions: true,
+    inheritsAcls: true,
     acceptsProgress: true,
     ...(configurations && { committedConfig: configurations.committed.text }),
   };

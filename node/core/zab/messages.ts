@@ -97,6 +97,8 @@ export interface Trailer {
   readonly confirmsSyncs?: boolean;
   /** From a leader: it answers `renew`. */
   readonly renewsSessions?: boolean;
+  /** The leader resolves `INHERITED_ACL` in a create. */
+  readonly inheritsAcls?: boolean;
   /** The peer fences abandoned connections, and reports the results of interrupted writes. */
   readonly replaysResults?: boolean;
   /** From a leader: it accepts `progress`. */

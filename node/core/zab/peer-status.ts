@@ -151,6 +151,11 @@ export abstract class PeerStatus {
     return this.learner?.monitor.renewsSessions ?? false;
   }
 
+  /** Learner only: whether its leader resolves `INHERITED_ACL`. */
+  get leaderInheritsAcls(): boolean {
+    return this.learner?.monitor.inheritsAcls ?? false;
+  }
+
   /** Whether the leader and all its learners report the results of interrupted writes. */
   get canReplay(): boolean {
     return (this.leader ?? this.learner?.monitor)?.canReplay ?? false;

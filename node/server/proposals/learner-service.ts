@@ -17,6 +17,7 @@ import type { SessionTouch, ZabMessage } from '../../core/zab/messages.ts';
 import type { Downstream, TouchListener, Upstream } from '../sessions/upstream.ts';
 
 export class LearnerService implements Upstream {
+  lacksInheritance = false;
   private readonly toLeader: (message: ZabMessage) => void;
   private readonly clients: Downstream;
   private readonly leaderConfirmsSyncs: boolean;

@@ -108,6 +108,7 @@ export class RoleService {
       zab.leaderRenewsSessions,
       zab.neverVotes ? () => step({ type: 'touched' }) : undefined,
     );
+    service.lacksInheritance = !zab.leaderInheritsAcls;
     this.learnerService = service;
     clients.begin(service, epoch, zab.isOldLinkClosed);
     // An observer needs its vote only to become a standby, or to complete a repair.

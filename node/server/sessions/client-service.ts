@@ -282,6 +282,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     let resentCount = 0;
     for (const client of establishedClients) {
       const { session } = client;
+      session.updateInheritance(upstream.lacksInheritance !== true);
       if (session.isDisconnected) {
         // Its writes are not resent, so they must be orphans by the time those are dropped.
         this.onClose(session.connection);

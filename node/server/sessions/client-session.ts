@@ -61,6 +61,8 @@ export class ClientSession implements HostedSession {
   renewsItself = false;
   /** The client asks about its interrupted writes: see common/jute/replay.ts. */
   wantsReplay = false;
+  /** Whether the client has asked if it may send `INHERITED_ACL`, and was told that it may. */
+  inheritance: 'unwanted' | 'wanted' | 'promised' = 'unwanted';
   /** The client is ours: it pairs replies by their xid, and its locks rely on leases. */
   isOptedIn = false;
   /** This server's id, if the client's xids may repeat those of an earlier connection. */
@@ -169,6 +171,19 @@ export class ClientSession implements HostedSession {
 
   announceReplay(canReplay: boolean): void {
     if (this.wantsReplay) this.connection.write((writer) => writeReplayNotice(writer, canReplay));
+  }
+
+  /**
+   * Call before sending requests to a new leader. One that does not resolve `INHERITED_ACL` would
+   * refuse such a create and execute the next request, so the client must reconnect to learn that.
+   */
+  updateInheritance(inheritsAcls: boolean): void {
+    if (this.inheritance === 'promised' && !inheritsAcls)
+      this.connection.close('the new leader does not inherit ACLs');
+    if (this.inheritance !== 'wanted' || !inheritsAcls) return;
+    this.inheritance = 'promised';
+    const canReplay = this.wantsReplay && this.host.canReplay;
+    this.connection.write((writer) => writeReplayNotice(writer, canReplay, true));
   }
 
   /** Passes a frame to admission control, unless it would overtake a read that waits for memory. */

@@ -226,6 +226,9 @@ export class Handshake {
   }
 
   private respond(client: Client, request: ConnectRequest | null, wantsReplay = false): void {
+    const inheritsAcls = this.host.upstream?.lacksInheritance !== true;
+    if (request?.wantsInheritance)
+      client.session.inheritance = inheritsAcls ? 'promised' : 'wanted';
     client.session.connection.send(
       encodeConnectResponse({
         timeoutMs: client.timeoutMs,
@@ -234,6 +237,7 @@ export class Handshake {
         readOnly: this.host.isReadOnly,
         hasReadOnly: request?.hasReadOnly ?? false,
         canReplay: wantsReplay && this.host.canReplay,
+        inheritsAcls: client.session.inheritance === 'promised',
         refusal: request?.wantsRefusal ? client.session.login.refusal : undefined,
       }),
     );

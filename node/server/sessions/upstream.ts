@@ -8,6 +8,8 @@ import type { SessionId } from '../../core/session-id.ts';
 import type { Zxid } from '../../core/zxid.ts';
 
 export interface Upstream {
+  /** The leader does not resolve `INHERITED_ACL`. */
+  readonly lacksInheritance?: boolean;
   /**
    * Sends a write; `body` is its request record. It completes when the transaction with this
    * session and cxid is applied locally.

@@ -161,7 +161,8 @@ export class ClientLink extends TcpProxy {
         return void client.write(framed(frame));
       }
       const xid = frame.readInt32BE(0);
-      if (xid === Xid.ping && frame.length > HEADER_BYTES) this.canReplay = frame.at(-1) === 1;
+      if (xid === Xid.ping && frame.length > HEADER_BYTES)
+        this.canReplay = frame[HEADER_BYTES] === 1;
       const { mishap, request } = mishaps.get(xid) ?? {};
       // All renewals have the same xid.
       mishaps.delete(xid);

@@ -14,7 +14,6 @@ import { encodeConnectResponse, PASSWORD_BYTES } from '../../../node/common/jute
 import { JuteReader } from '../../../node/common/jute/reader.ts';
 import {
   writeCreate2Reply,
-  writeGetAclReply,
   writeGetDataReply,
   writeHeaderReply,
   writeMultiReply,
@@ -25,7 +24,6 @@ import { decodeRequest, decodeRequestHeader } from '../../../node/common/jute/re
 import { JuteWriter } from '../../../node/common/jute/writer.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { nameOf } from '../../../node/core/tree/path.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
 import { successResult } from '../../../node/core/tree/txn-result.ts';
@@ -36,7 +34,6 @@ export const ADDRESS = '127.0.0.1:2181';
 const LENGTH_PREFIX_BYTES = 4;
 const ANSWERED_TYPES: ReadonlySet<number> = new Set([
   OpCode.ping,
-  OpCode.getAcl,
   OpCode.getChildren,
   OpCode.getData,
   OpCode.setWatches,
@@ -142,7 +139,7 @@ export class ScriptedServer extends VirtualClock implements Environment {
     this.timeoutMs ||= 12_000;
     const identity = { session: new SessionId(1, 1), password: new Uint8Array(PASSWORD_BYTES) };
     const response = { ...identity, timeoutMs, canReplay, readOnly: false, hasReadOnly: true };
-    return Buffer.from(encodeConnectResponse(response));
+    return Buffer.from(encodeConnectResponse({ ...response, inheritsAcls: true }));
   }
 
   private onRequest(reader: JuteReader): Buffer | undefined {
@@ -160,8 +157,6 @@ export class ScriptedServer extends VirtualClock implements Environment {
       case OpCode.create2:
         this.contender = `${pathOf({ xid, request })}0000000000`;
         return writeCreate2Reply(writer, xid, zxid, this.contender, STAT);
-      case OpCode.getAcl:
-        return writeGetAclReply(writer, xid, zxid, OPEN_ACL_UNSAFE, STAT);
       case OpCode.getChildren:
         return writePathsReply(writer, xid, zxid, [nameOf(this.contender)]);
       case OpCode.getData:

@@ -10,14 +10,15 @@
 
 import os from 'node:os';
 import { OpCode } from '../../../core/request/op-code.ts';
+import { INHERITED_ACL } from '../../../core/tree/acl/inheritance.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import { createRequest } from '../../session/create-request.ts';
 import type { ZooKeeperClient } from '../../session/zookeeper-client.ts';
 import type { OncePerOptions } from '../api.ts';
 import type { Connection } from '../connection.ts';
-import { inheritedAcl } from '../create.ts';
 import type { Deadline } from '../deadline.ts';
 import { isError, PicketError } from '../errors.ts';
+import { aclChangesOf, withAcls } from '../parent-acls.ts';
 import { readZnode } from '../reads.ts';
 import { toBytes } from '../records.ts';
 import type { HeldLock } from './held-lock.ts';
@@ -133,14 +134,21 @@ class Attempt implements WaitCondition {
     const write =
       last === null
         ? createRequest(OpCode.create, path, data, {
-            acl:
-              connection.aclOrDefault(options.acl) ??
-              (await inheritedAcl(connection, this.root, deadline)),
+            acl: connection.aclOrDefault(options.acl) ?? INHERITED_ACL,
           })
         : { type: OpCode.setData, path, data, version: -1 };
     // The guard keeps out other writers, so the request is safe to repeat after a lost reply.
     const guard = { type: OpCode.check, path: lock.path, version: -1 };
-    await connection.read(path, deadline, (client) => client.multi([guard, write]));
+    const ops = [guard, write];
+    await connection.read(
+      path,
+      deadline,
+      (it, _, acls) => it.multi(withAcls(ops, acls)),
+      undefined,
+      {
+        aclChanges: aclChangesOf(ops),
+      },
+    );
   }
 
   /** Like `nextEnd`, but null only if the last claim is this call's own. */

@@ -9,16 +9,18 @@ import type { Cancel } from '../../../core/clock.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import { CreateMode } from '../../../core/request/requests.ts';
 import type { AclList } from '../../../core/tree/acl/acl.ts';
-import { nameOf, parentOf } from '../../../core/tree/path.ts';
+import { INHERITED_ACL } from '../../../core/tree/acl/inheritance.ts';
+import { nameOf } from '../../../core/tree/path.ts';
 import { createRequest } from '../../session/create-request.ts';
 import { RetryDelay } from '../../session/retry-delay.ts';
 import type { ZooKeeperClient } from '../../session/zookeeper-client.ts';
 import type { AclOptions, CallOptions, Registration } from '../api.ts';
 import { CALL_RULES, checkOptions } from '../arguments.ts';
 import type { Connection } from '../connection.ts';
-import { createZnode, inheritedAcl, retryCleanup } from '../create.ts';
+import { createZnode, retryCleanup } from '../create.ts';
 import { awaitBriefly, type Deadline, NO_DEADLINE, until } from '../deadline.ts';
 import { isError, PicketError, withCallerStack, withOutcome } from '../errors.ts';
+import { aclChangesOf, withAcls } from '../parent-acls.ts';
 import type { ParentPolicy } from '../parents.ts';
 import { afterSync, nullIfMissing } from '../reads.ts';
 import type { Session } from '../session.ts';
@@ -224,15 +226,21 @@ export class EphemeralRegistration<T> implements Registration<T> {
     } else if (owner === session.id && hasAcl) {
       await connection.write(path, deadline, (it) => it.setData(path, data, stat.version), session);
     } else {
-      const acl = this.acl ?? (await inheritedAcl(connection, parentOf(path), deadline));
+      const acl = this.acl ?? INHERITED_ACL;
       // One transaction, so that no reader finds the znode missing.
       const ops = [
         { type: OpCode.delete, path, version: stat.version },
         createRequest(OpCode.create, path, data, { flags, acl }),
       ];
-      await connection.write(path, deadline, (client) => client.multi(ops), session, {
-        aclChanges: [{ path, acl }],
-      });
+      await connection.write(
+        path,
+        deadline,
+        (it, _, acls) => it.multi(withAcls(ops, acls)),
+        session,
+        {
+          aclChanges: aclChangesOf(ops),
+        },
+      );
     }
     this.storedData = data;
     this.owners.clear();

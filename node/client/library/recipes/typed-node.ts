@@ -34,6 +34,7 @@ import type { Connection } from '../connection.ts';
 import { createZnode } from '../create.ts';
 import { type Deadline, NO_DEADLINE, until } from '../deadline.ts';
 import { isError, PicketError, withCallerStack } from '../errors.ts';
+import { withAcls } from '../parent-acls.ts';
 import { plainParents } from '../parents.ts';
 import type { PathQueue } from '../path-queue.ts';
 import { needsReaderCheck, ReaderCheck } from '../readers.ts';
@@ -274,9 +275,9 @@ export class CodecNode<T> implements TypedNode<T> {
       send:
         guard &&
         (async (client: ZooKeeperClient, acl: AclList) => {
-          const create = createRequest(OpCode.create, path, '', { acl });
+          const create = withAcls([createRequest(OpCode.create, path, '', {})], [acl]);
           const set = { type: OpCode.setData, path, data, version: -1 };
-          return { path, stat: await sendGuarded(client, guard, create, set) };
+          return { path, stat: await sendGuarded(client, guard, ...create, set) };
         }),
     };
     return (await createZnode(connection, znode, deadline)).stat;

@@ -38,6 +38,7 @@ export class LeaderMonitor {
   supportsCumulativeAcks = false;
   confirmsSyncs = false;
   renewsSessions = false;
+  inheritsAcls = false;
   canReplay = false;
   private acceptsProgress = false;
   /** True from a leadership transfer until LEADERINFO. The heartbeat timeout applies meanwhile. */
@@ -84,6 +85,7 @@ export class LeaderMonitor {
     this.supportsCumulativeAcks = trailer.supportsCumulativeAcks ?? false;
     this.confirmsSyncs = trailer.confirmsSyncs ?? false;
     this.renewsSessions = trailer.renewsSessions ?? false;
+    this.inheritsAcls = trailer.inheritsAcls ?? false;
     this.canReplay = trailer.replaysResults ?? false;
     this.acceptsProgress = trailer.acceptsProgress ?? false;
     this.heartbeatMs = heartbeatMs ?? 0;

@@ -11,7 +11,7 @@ import {
   parseQuota,
   type QuotaNumbers,
 } from '../../../core/tree/quota.ts';
-import { CliError } from './cli-error.ts';
+import { CliError, errorText } from './cli-error.ts';
 import type { Command, CommandContext } from './command.ts';
 import type { Flags } from './flags.ts';
 import { listSubtree } from './subtree.ts';
@@ -98,7 +98,24 @@ const DELETE_QUOTA: Command = {
   },
 };
 
-export const QUOTA_COMMANDS: readonly Command[] = [SET_QUOTA, LIST_QUOTA, DELETE_QUOTA];
+export const QUOTA_COMMANDS: readonly Command[] = [
+  withHint(SET_QUOTA),
+  LIST_QUOTA,
+  withHint(DELETE_QUOTA),
+];
+
+function withHint(command: Command): Command {
+  const run: Command['run'] = (context, flags) =>
+    command.run(context, flags).catch((error) => {
+      if (!hasCode(error, ErrorCode.noAuth) || error.cause !== undefined) throw error;
+      if (!error.path?.startsWith(ROOT)) throw error;
+      const remedy = `on a board, run: sudo picket cli ${command.name} ...`;
+      throw new CliError(
+        `${errorText(error)}\nIn a closed ensemble, only the super user changes quotas; ${remedy}`,
+      );
+    });
+  return { ...command, run };
+}
 
 /** The limit that the flag sets. Prints an error and returns undefined if the value is invalid. */
 function parseLimit(context: CommandContext, flags: Flags): Partial<QuotaNumbers> | undefined {

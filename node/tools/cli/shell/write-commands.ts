@@ -1,11 +1,15 @@
 /** The write commands: create, set, delete, deleteall, setAcl, addauth. */
+
+import { unmask } from '../../../client/library/parent-acls.ts';
 import { hasCode, ZooKeeperError } from '../../../client/session/client-error.ts';
 import type { CreateOptions } from '../../../client/session/client-options.ts';
 import type { ZooKeeperClient } from '../../../client/session/zookeeper-client.ts';
 import { parseAcl } from '../../../common/formats/acl-text.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { CreateMode } from '../../../core/request/requests.ts';
-import type { AclList } from '../../../core/tree/acl/acl.ts';
+import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
+import { INHERITED_ACL, isPrivate } from '../../../core/tree/acl/inheritance.ts';
+import { validatePath } from '../../../core/tree/path.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type CommandContext, printLines } from './command.ts';
 import type { Flags } from './flags.ts';
@@ -35,7 +39,11 @@ const CREATE: Command = {
       ...(aclText === undefined ? {} : { acl: parseAclOrThrow(context, aclText, true) }),
     };
     try {
-      context.err(`Created ${await context.client.create(path, data, options)}`);
+      const create = (acl: AclList) => context.client.create(path, data, { ...options, acl });
+      const created = options.acl
+        ? create(options.acl)
+        : inherit(context.client, path, flags.has('s'), create);
+      context.err(`Created ${await created}`);
     } catch (error) {
       if (hasCode(error, ErrorCode.invalidAcl)) context.err(error.message);
       throw error;
@@ -128,6 +136,30 @@ const ADD_AUTH: Command = {
 };
 
 export const WRITE_COMMANDS = [CREATE, SET, DELETE, DELETE_ALL, SET_ACL, ADD_AUTH];
+
+/** Like zkCli, it creates an open znode where everyone may create. Elsewhere the znode inherits. */
+async function inherit(
+  client: ZooKeeperClient,
+  path: string,
+  isSequential: boolean,
+  create: (acl: AclList) => Promise<string>,
+): Promise<string> {
+  // The client rejects such a path itself.
+  if (validatePath(path, isSequential) !== null) return await create(OPEN_ACL_UNSAFE);
+  const parentAcl = await Promise.all([client.sync('/'), client.getParentAcl(path)]).then(
+    ([, { acl }]) => acl,
+    (error) => {
+      if (hasCode(error, ErrorCode.noAuth)) return null;
+      const isAboutPath = error instanceof ZooKeeperError && error.path !== undefined;
+      throw isAboutPath ? new ZooKeeperError(error.code, path) : error;
+    },
+  );
+  if (parentAcl !== null && !isPrivate(parentAcl)) return await create(OPEN_ACL_UNSAFE);
+  // Only a leader can copy what this client may not see, and an older one refuses the placeholder.
+  return await create((parentAcl && unmask(parentAcl, [])) ?? INHERITED_ACL).catch((error) => {
+    throw hasCode(error, ErrorCode.invalidAcl) ? new ZooKeeperError(ErrorCode.noAuth, path) : error;
+  });
+}
 
 /** Sets the ACL on each znode. Like zkCli, it prints a failure and continues. */
 async function setAclRecursively(

@@ -24,7 +24,8 @@ export const CONNECTION_CASES: Cases = {
     ];
     await whileCutOff(zk, link, () => calls.push(zk.create('/5'), zk.get('/6')));
     await Promise.all(calls);
-    const names = link.requests.map((request) => pathOf(request).at(-1));
+    const names = link.requests.map((request) => pathOf(request).match(/\/(\d)$/)?.[1]);
+    // On ZooKeeper, the create first reads the ACL of the root.
     assert.equal(names.join(''), '123456');
   },
 

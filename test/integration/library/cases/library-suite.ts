@@ -12,6 +12,7 @@ import { claimMembers } from '../../../helpers/servers/picket.ts';
 import { until } from '../../../helpers/system/processes.ts';
 import { CONNECTION_CASES } from './connection-cases.ts';
 import { FAILOVER_CASES } from './failover-cases.ts';
+import { INHERITANCE_CASES } from './inheritance-cases.ts';
 import { type Cases, eventually, fails, next, runCase } from './library-bench.ts';
 import { LOCK_CASES } from './lock-cases.ts';
 import { ONCE_PER_CASES } from './once-per-cases.ts';
@@ -22,6 +23,7 @@ import { WATCH_CASES } from './watch-cases.ts';
 
 const CASES = {
   ...CONNECTION_CASES,
+  ...INHERITANCE_CASES,
   ...LOCK_CASES,
   ...ONCE_PER_CASES,
   ...WATCH_CASES,

@@ -270,7 +270,8 @@ export const LOCK_CASES: Cases = {
     const [holder, link] = await bench.openLinked({ sessionTimeoutMs: 12_000 });
     await holder.create('/l');
     const lock = await holder.lock('/l');
-    await eventually('two probes', () => link.count(OpCode.sync) >= 2);
+    const syncs = link.count(OpCode.sync);
+    await eventually('two probes', () => link.count(OpCode.sync) >= syncs + 2);
     assert.ok(lock.isHeld);
     assert.equal(link.count(OpCode.multi) > 0, bench.isApache);
   },

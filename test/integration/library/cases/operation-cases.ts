@@ -284,16 +284,19 @@ export const OPERATION_CASES: Cases = {
     for (const path of [given.path, '/own/given', '/own/preset', '/own/p', '/own/step']) {
       assert.deepEqual((await zk.getAcl(path)).acl, NO_ADMIN, path);
     }
-    assert.deepEqual((await zk.getAcl('/own/plain')).acl, OPEN);
+    assert.deepEqual((await zk.getAcl('/own/plain')).acl, acl);
   },
 
-  async 'never copies a masked password hash into an ACL'({ zk, open }) {
+  async 'never copies a masked password hash into an ACL'({ zk, open, isApache }) {
     const ann = await open({ login });
     await ann.create('/own', '', { acl: [{ scheme: 'auth', id: '', perms: 'cdrw' }] });
     await ann.node('/own/a').set('readable');
     assert.equal((await ann.get('/own/a'))?.text(), 'readable');
     await ann.create('/shared', '', { acl: [...MINE, ...NO_ADMIN] });
-    await fails(zk.lock('/shared/l'), 'NoAuth', { detail: /needs its admin permission/ });
+    const locked = zk.lock('/shared/l');
+    if (isApache) return await fails(locked, 'NoAuth', { detail: /needs its admin permission/ });
+    const { acl } = await ann.getAcl((await locked).path);
+    assert.deepEqual(acl, (await ann.getAcl('/shared')).acl);
   },
 
   async 'creates a missing chroot only along with other parents'({ zk, open }) {
@@ -334,7 +337,7 @@ export const OPERATION_CASES: Cases = {
     const [zk, link] = await openLinked();
     const instance = { address: 'h', port: 1 };
     const calls: [() => unknown, RegExp][] = [
-      [() => connect(wrong(undefined)), /servers must be a string/],
+      [() => connect(wrong(2181)), /servers must be a string/],
       [() => connect(`${server}x`), /port must be a number/],
       [
         () => connect(server, wrong({ sessionTimeout: 1 })),

@@ -134,8 +134,8 @@ export const PARENT_CASES: Cases = {
       await admin.create(`/${perms}`, '', { acl });
       await ann.register('own', INSTANCE, { acl: MINE, basePath: `/${perms}/base` });
     }
-    await zk.create('/cdr/base/other');
-    await fails(zk.create('/c/base/other'), 'NoAuth');
+    await zk.create('/cdr/base/other', '', { acl: OPEN });
+    await fails(zk.create('/c/base/other', '', { acl: OPEN }), 'NoAuth');
   },
 
   async 'warns once if a private service gets an open base path'({ zk, open }) {

@@ -245,7 +245,7 @@ export const UPDATE_CASES: Cases = {
 
   async 'repeats the ACL check of a set after a lost reply'({ openLinked }) {
     const [zk, link] = await openLinked();
-    await zk.create('/v', 'public');
+    await zk.create('/v', 'public', { acl: [entry('world', 'anyone')] });
     void link.once(OpCode.getAcl, 'lose-reply');
     await fails(zk.node('/v').set('secret', { acl: [entry('ip', '127.0.0.1')] }), 'InvalidACL');
     assert.deepEqual([link.count(OpCode.getAcl), link.count(OpCode.setData)], [2, 0]);

@@ -139,6 +139,7 @@ it('LEADERINFO announces the heartbeat interval only if heartbeats are enabled',
       replaysResults: true,
       confirmsSyncs: true,
       renewsSessions: true,
+      inheritsAcls: true,
       acceptsProgress: true,
     };
     const info = { type: 'leaderInfo', epoch: 2, protocolVersion: 0x10000, ...features };
