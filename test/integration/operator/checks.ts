@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { readHistory } from '../../../node/storage/offline/picket-data.ts';
 import { checkJournalsAgree } from '../../../node/tools/lab/checkers/journals.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
+import { checkAdmission } from './access-operations.ts';
 import type { Board } from './board.ts';
 import { bringIntoService } from './remedies.ts';
 import { awaitRoles } from './roles.ts';
@@ -26,12 +27,14 @@ export async function checkService(site: Site): Promise<void> {
     () => clients.holds.length > holdCount,
   );
   clients.checkLocks();
-  for (const board of site.healthy)
+  for (const board of site.healthy) {
     await site.until(
       'availability',
       () => `a read on server ${board.sid}`,
       () => clients.checkTree(board),
     );
+    await checkAdmission(site, board);
+  }
 }
 
 /** Waits until the output of `picket status` on a board matches, and returns it as one line. */

@@ -1,12 +1,10 @@
-/** Operations with `picket restart`, `config` and `user`, on one board or pasted on all at once. */
+/** Operations with `picket restart` and `config`, on one board or pasted on all at once. */
 import type { ChildProcess } from 'node:child_process';
-import fs from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect, isError } from '../../../node/client/library/index.ts';
 import { isServingRole } from '../../../node/core/boards/board-report.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
-import { type Board, type CommandResult, PORTS, SESSION_TIMEOUT_MS } from './board.ts';
+import { type Board, type CommandResult, SESSION_TIMEOUT_MS } from './board.ts';
 import { choice, expectSuccess, type Operation, type Site } from './site.ts';
 
 /** The first interruptions of a step. Later ones count file operations. */
@@ -18,7 +16,6 @@ const INTERRUPTIONS = [
 export const RESTART_INTERRUPTIONS = INTERRUPTIONS.length;
 const POLL_MS = 50;
 const KEY = 'maxClientCnxns';
-const USER = { user: 'alice', password: 'operator-password' };
 
 export const safeRestart = pasted(async (site, boards) => {
   await paste(site, boards, ['restart', '--wait', '90s']);
@@ -41,25 +38,6 @@ export const configSet = pasted(async (site, boards) => {
     if (!text.includes(`${line}\n`) || new RegExp(`Not in effect.*${KEY}`).test(text))
       throw new Violation('settings', `board ${board.number} does not run with ${line}: ${text}`);
   }
-});
-
-export const userAdd = pasted(async (site, boards) => {
-  const file = `${site.env.run.dir}/password`;
-  fs.writeFileSync(file, `${USER.password}\n`, { mode: 0o600 });
-  for (const board of await paste(site, boards, [
-    'user',
-    'add',
-    USER.user,
-    '--password-file',
-    file,
-  ]))
-    await awaitLogin(site, board, true);
-});
-
-/** Also on boards that do not have the user. */
-export const userRemove = pasted(async (site, boards) => {
-  for (const board of await paste(site, boards, ['user', 'remove', USER.user]))
-    await awaitLogin(site, board, false);
 });
 
 /** On each board that the quorum can spare, and on all of them at once. */
@@ -97,7 +75,7 @@ async function paste(
   return boards.filter((_, index) => {
     const result = results[index] as CommandResult;
     if (mayRefuse && result.code === ExitCode.boardNeeded) return false;
-    if (!result.text.includes(`has no user ${USER.user}`)) expectSuccess(result);
+    expectSuccess(result);
     return true;
   });
 }
@@ -167,18 +145,4 @@ class Supervisor {
 async function isServing(board: Board): Promise<boolean> {
   const view = await board.view();
   return isServingRole(view?.boards.find(({ sid }) => sid === board.sid)?.role);
-}
-
-async function awaitLogin(site: Site, board: Board, isAllowed: boolean): Promise<void> {
-  const what = () => `server ${board.sid} to ${isAllowed ? 'accept' : 'refuse'} ${USER.user}`;
-  await site.until('settings', what, async () => {
-    try {
-      const options = { sasl: USER, timeoutMs: SESSION_TIMEOUT_MS, learnServers: false };
-      await (await connect(`${board.host}:${PORTS.client}`, options)).close();
-      return isAllowed;
-    } catch (error) {
-      if (!isError(error)) throw error;
-      return !isAllowed && error.code === 'AuthFailed';
-    }
-  });
 }

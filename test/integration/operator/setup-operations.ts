@@ -1,5 +1,6 @@
 /** Operations with `picket init`, `invite`, `join` and `leave`, which edit the files themselves. */
 
+import { CLIENTS_ADDRESS } from '../../../node/tools/lab/boards/virtual/network.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { SHORT_DELAYS } from './automatic-operations.ts';
 import type { Board } from './board.ts';
@@ -125,6 +126,7 @@ async function setUp(site: Site, [first, ...rest]: Board[], isChain: boolean): P
   if (first === undefined) return;
   expectSuccess(await complete(() => runSetup(site, first, ['init', '--no-invite'])));
   first.adoptSetup(site.keyStep);
+  expectSuccess(await first.picket(['allow', CLIENTS_ADDRESS, '--config', first.files.config]));
   site.members = new Map([[first, 'participant']]);
   await takeImage(site, first);
   let inviter = first;

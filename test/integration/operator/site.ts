@@ -4,6 +4,7 @@ import type { Zxid } from '../../../node/core/zxid.ts';
 import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { Board, type BoardEnvironment, type CommandResult, PORTS } from './board.ts';
 import { Clients, type Write } from './clients.ts';
+import type { Visitor } from './visitors.ts';
 
 export const BOARD_COUNT = 5;
 
@@ -52,7 +53,7 @@ export class Site {
   readonly boards: readonly Board[];
   readonly clients: Clients;
   /** Adds to the summary. */
-  readonly count: (what: string) => void;
+  readonly count: (what: string, amount?: number) => void;
   /** Members that stay down until a repair, each with the members that it last knew. */
   readonly down = new Map<Board, Members>();
   readonly lost = new Map<Board, FormerEnsemble>();
@@ -60,6 +61,8 @@ export class Site {
   readonly images = new Map<Board, Image>();
   members: Members = new Map();
   backup: Backup | undefined;
+  /** Whom a closed ensemble must admit; undefined after a return to an earlier state. */
+  admitted: Set<Visitor> | undefined = new Set();
   keyStep = 0;
   votersMin = 2;
   /** `picket.voters`; 0 if that and `picket.repair` are off. */
@@ -72,7 +75,7 @@ export class Site {
   interruptAt: number | undefined;
   private addressCount = 0;
 
-  constructor(env: BoardEnvironment, count: (what: string) => void) {
+  constructor(env: BoardEnvironment, count: Site['count']) {
     this.env = env;
     this.count = count;
     this.boards = Array.from({ length: BOARD_COUNT }, (_, index) => new Board(index + 1, env));

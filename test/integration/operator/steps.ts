@@ -1,5 +1,6 @@
 /** Draws and parses steps. `restore:all@7` is a kind, its arguments, and where to interrupt it. */
 import type { Prng } from '../../../node/core/prng.ts';
+import * as access from './access-operations.ts';
 import * as automatic from './automatic-operations.ts';
 import * as boards from './board-operations.ts';
 import * as data from './data-operations.ts';
@@ -65,8 +66,9 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'safe-restart': [settings.safeRestart, 5, settings.RESTART_INTERRUPTIONS],
   'needed-restart': [settings.neededRestart, 3],
   'config-set': [settings.configSet, 5, settings.RESTART_INTERRUPTIONS + 8],
-  'user-add': [settings.userAdd, 3, settings.RESTART_INTERRUPTIONS + 4],
-  'user-remove': [settings.userRemove, 3, settings.RESTART_INTERRUPTIONS + 4],
+  allow: [access.allow, 8, 2],
+  'user-add': [access.userAdd, 8, 2],
+  'user-remove': [access.userRemove, 8, 2],
 };
 
 const ONLY_JOINED = /^(join|leave|restore-init|\w+-managed|image|boot-image|init-again|start-left)/;
@@ -110,7 +112,7 @@ export function kindOf(step: string): string {
 function choicesOf(site: Site, kind: string): Choice[] {
   if (kind.startsWith('found') !== (site.members.size === 0)) return [];
   if (kind.startsWith('damage') && site.votersMax === 0) return [];
-  if (/^(config|user)-/.test(kind) && !site.isJoined) return [];
+  if (/^(config-|user-|allow)/.test(kind) && !site.isJoined) return [];
   if ((site.isJoined ? NEVER_JOINED : ONLY_JOINED).test(kind)) return [];
   return KINDS[kind]?.[0](site) ?? [];
 }

@@ -12,6 +12,7 @@ import { checkJournals, checkService, checkTolerance } from './checks.ts';
 import { Site, stopAll } from './site.ts';
 import { drawStep, kindOf, prepareStep } from './steps.ts';
 import type { Outcome, Trial } from './trial.ts';
+import { LAPTOP, PHONE } from './visitors.ts';
 
 // Without trial.ts, the boards' addresses would be dialed on the machine's own network.
 if (process.send === undefined) throw new Error('run this with: npm run suite -- operator');
@@ -36,6 +37,8 @@ await run.close();
 process.send(outcome, () => process.exit());
 
 async function operate(): Promise<void> {
+  for (const address of [LAPTOP, PHONE])
+    await run.execute('add an address', ['ip', 'address', 'add', `${address}/24`, 'dev', 'boards']);
   for (const step of generateSteps(trial)) {
     const choice = prepareStep(site, step);
     log(`== ${step}${choice ? '' : ' is not possible now'}`);
@@ -43,6 +46,7 @@ async function operate(): Promise<void> {
     if (choice === undefined) continue;
     outcome.steps.push(step);
     await choice.run();
+    if (/^(restore|recover)/.test(step)) site.admitted = undefined;
     await checkService(site);
   }
   log('== final checks');

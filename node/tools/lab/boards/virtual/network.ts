@@ -7,7 +7,7 @@ import process from 'node:process';
 import { type Command, shellCommand } from '../commands.ts';
 import type { Cut } from '../local/wiring.ts';
 
-const CLIENTS_ADDRESS = '10.77.0.2';
+export const CLIENTS_ADDRESS = '10.77.0.2';
 /** TUNSETIFF with IFF_TAP and IFF_NO_PI. Raising `$^F` keeps the descriptors open across exec. */
 const OPEN_TAPS =
   '$^F = 255; my @taps = map { my $request = pack("Z16 S x22", $_, 0x1002); ' +
