@@ -89,6 +89,8 @@ test('enforce.auth.enabled without a scheme: an invented login is refused afterw
   const exit = await b.run('config set enforce.auth.enabled=true');
   assertExit(exit, ExitCode.invalidInvocation, /no client could log in/);
   assert.doesNotMatch(exit.output, /digest/);
+  const [, add = ''] = /"(.* user add NAME.*?)"/.exec(exit.output) ?? assert.fail(exit.output);
+  await shell(b, `${add.replace('NAME', 'admin')} --password-file -`);
   await shell(b, commandAfter(/no client could log in/, exit.output));
   await assertRequiresLogin(b);
 });
@@ -96,7 +98,7 @@ test('enforce.auth.enabled without a scheme: an invented login is refused afterw
 fullRunTest('the security summary: digest, skipACL and revealing words are closed', async () => {
   await shell(c, 'systemctl stop picket');
   c.set('enforce.auth.enabled=true', 'enforce.auth.schemes=digest');
-  c.set('skipACL=yes', '4lw.commands.whitelist=ruok,dump');
+  c.set('picket.access=open', 'skipACL=yes', '4lw.commands.whitelist=ruok,dump');
   for (const problem of [/anyone can use/, /ACLs are not enforced/, /anyone can list/]) {
     await shell(c, commandAfter(problem, openToNetwork(c)));
     assert.doesNotMatch(openToNetwork(c), problem);

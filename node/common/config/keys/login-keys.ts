@@ -99,6 +99,13 @@ export function readLogins(
   };
 }
 
+/** How to apply `settings` that require SASL logins. Ends with the command. */
+export function requireSaslRemedy(site: Site, mayHaveUsers: boolean, settings: string): string {
+  const add = `add them on one board with "${boardCommand(site, 'user add NAME')}"`;
+  const values = mayHaveUsers ? settings : `picket.access=closed ${settings}`;
+  return `to admit only users, ${add}, and ${settingRemedy(site, values)}`;
+}
+
 /** The schemes of the `authProvider.N` lines. */
 export function readProviders(settings: Settings): string[] {
   return [...settings.entries()].flatMap(([key, { value }]) => {
@@ -165,13 +172,8 @@ function readRequiredSchemes(
   const hasUsers = missingSettings.get('sasl') === null;
   if (schemes.length === 0 || (schemes.join() === 'sasl' && !hasUsers)) {
     const missing = schemes.length === 0 ? SCHEMES_KEY : `${JAAS_FILE_KEY} or picket.access=closed`;
-    const site = { file: settings.file, installation };
-    const values = [
-      ...(hasUsers ? [] : ['picket.access=closed']),
-      ...(requiresSasl ? [`${key}=true`] : [`${ENFORCE_KEY}=true`, `${SCHEMES_KEY}=sasl`]),
-    ];
-    const add = `add them on one board with "${boardCommand(site, 'user add NAME')}"`;
-    const remedy = `to admit only users, ${add}, and ${settingRemedy(site, values.join(' '))}`;
+    const values = requiresSasl ? `${key}=true` : `${ENFORCE_KEY}=true ${SCHEMES_KEY}=sasl`;
+    const remedy = requireSaslRemedy({ file: settings.file, installation }, hasUsers, values);
     settings.problem(key, `no client could log in without ${missing}; ${remedy}`);
     return [];
   }

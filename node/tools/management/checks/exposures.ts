@@ -11,6 +11,7 @@ import { authenticatesServers } from '../../../common/config/config-text.ts';
 import { CONFIG_DEFAULT } from '../../../common/config/default-config.ts';
 import { isOnNetwork } from '../../../common/config/keys/http-keys.ts';
 import type { HttpsConfig } from '../../../common/config/keys/https-keys.ts';
+import { requireSaslRemedy } from '../../../common/config/keys/login-keys.ts';
 import type { ConfigReadResult } from '../../../common/config/load-config.ts';
 import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import {
@@ -133,10 +134,18 @@ function* clientPorts(config: PeerConfig, isClosed: boolean): Exposures {
 }
 
 function closingRemedy(config: PeerConfig): string {
-  const cause =
-    config.logins.requiredSchemes.length > 0 ? 'digest accepts any invented login; ' : '';
-  const goal = 'to admit only the boards, allowed addresses and users';
-  return `${cause}${goal}, run on one board: ${boardCommand(config, 'access close')}`;
+  const { requiredSchemes, access } = config.logins;
+  if (requiredSchemes.length === 0) {
+    const goal = 'to admit only the boards, allowed addresses and users';
+    return `${goal}, run on one board: ${boardCommand(config, 'access close')}`;
+  }
+  const others = requiredSchemes.filter((it) => it !== 'digest').join();
+  const setting = `enforce.auth.schemes=${others || 'sasl'}`;
+  const mayHaveUsers = !!(config.sasl.jaasFile ?? config.clusterKeyFile) || access !== 'open';
+  const remedy = others
+    ? settingRemedy(config, setting)
+    : requireSaslRemedy(config, mayHaveUsers, setting);
+  return `digest accepts any invented login; ${remedy}`;
 }
 
 /** TLS needs certificates on the boards and the clients, so no single command turns it on. */
