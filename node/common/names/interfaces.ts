@@ -1,6 +1,7 @@
 /** This machine's network interfaces. */
 import net from 'node:net';
 import os from 'node:os';
+import { rangeBits } from '../../core/tree/acl/ip-match.ts';
 
 /** One entry per address, without loopback. */
 export function listInterfaces(): (os.NetworkInterfaceInfo & { name: string })[] {
@@ -20,6 +21,27 @@ const ENGINE_INTERFACE = /^(?:veth|(?:docker|podman|cni|cni-podman|virbr|lxcbr)\
 /** The addresses from which this board's programs may reach other boards. */
 export function listBoardAddresses(): string[] {
   return listInterfaces().flatMap((it) => (ENGINE_INTERFACE.test(it.name) ? [] : it.address));
+}
+
+/** The networks that this machine is in, such as 10.0.0.0/24, except the link-local ones. */
+export function listSubnets(): string[] {
+  return listInterfaces().flatMap(({ address, cidr }) =>
+    cidr === null || isLinkLocal(address) || address.startsWith('fe80:') ? [] : networkOf(cidr),
+  );
+}
+
+/** Clears the host bits of a valid `ADDRESS/LENGTH`. */
+function networkOf(cidr: string): string {
+  const bits = rangeBits(cidr)?.slice('v4 '.length) ?? '';
+  return `${formatAddressBits(bits.padEnd(cidr.includes(':') ? 128 : 32, '0'))}/${bits.length}`;
+}
+
+export function formatAddressBits(bits: string): string {
+  const groups = (size: number): number[] =>
+    Array.from(bits.matchAll(new RegExp(`.{${size}}`, 'g')), ([it]) => Number.parseInt(it, 2));
+  if (bits.length === 32) return groups(8).join('.');
+  const address = groups(16).map((it) => it.toString(16));
+  return new net.SocketAddress({ address: address.join(':'), family: 'ipv6' }).address;
 }
 
 /** The local addresses in the same subnet as `remote`. */

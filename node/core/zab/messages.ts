@@ -71,6 +71,8 @@ export interface Trailer {
   readonly keyProof?: string;
   /** From a leader: the learner's `keyProof` does not match the leader's cluster key. */
   readonly keyDiffers?: boolean;
+  /** The peer refuses strangers if the ensemble is closed (server/runtime/peer-admission.ts). */
+  readonly enforcesAccess?: boolean;
   /** The peer supports heartbeats, at this interval. */
   readonly heartbeatMs?: number;
   /** The peer also sends heartbeats during discovery and synchronization. */

@@ -20,6 +20,8 @@ export interface Socket {
   readonly destroyed: boolean;
   /** TCP is connected, but a TLS or SASL handshake is not complete. */
   readonly isHandshaking?: boolean;
+  /** The other end has proved the cluster key. */
+  readonly isAuthenticated?: boolean;
   /**
    * Checks the server id that the peer claims against its certificate. Returns the reason for
    * rejecting it, or null.
@@ -44,6 +46,8 @@ export interface Socket {
   setNoDelay(isOn: boolean): unknown;
   setKeepAlive(isOn: boolean, initialDelayMs?: number): unknown;
 }
+
+export type Caller = Pick<Socket, 'remoteAddress' | 'isAuthenticated'>;
 
 export interface ListenEndpoint {
   readonly host: string;

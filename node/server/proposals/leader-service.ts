@@ -19,7 +19,7 @@ import { Preparer } from '../../core/request/prepare.ts';
 import type { ReconfigOptions, TxnSizes } from '../../core/request/prepare-scope.ts';
 import type { Ids, Request, WriteRequest } from '../../core/request/requests.ts';
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
-import { SUPER_ONLY_ACL } from '../../core/tree/access-znodes.ts';
+import { ACCESS_PATH, SUPER_ONLY_ACL } from '../../core/tree/access-znodes.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { AgeOf } from '../../core/tree/transient-nodes.ts';
 import type { Txn, TxnHeader } from '../../core/tree/txn.ts';
@@ -104,6 +104,7 @@ export class LeaderService implements Upstream {
   private cancelScan: Cancel | null = null;
   /** What to do when one of this server's own requests is applied. */
   private readonly ownRequests = new Map<Zxid, (isApplied: boolean) => void>();
+  private foundingDocument: (() => Uint8Array | null) | null = null;
   private isStopped = false;
   private disconnectedLink: number | null = null;
   private readonly transients: TransientExpiry;
@@ -199,6 +200,18 @@ export class LeaderService implements Upstream {
         : { type: OpCode.setData, path, data, version: -1 };
     const zxid = this.proposeRequest(NO_SESSION, NO_CXID, request, SUPER_USER, UNCHECKED);
     if (zxid !== null) this.ownRequests.set(zxid, done);
+  }
+
+  /** Makes the access document, if there is one, this leader's first proposal. */
+  found(document: () => Uint8Array | null): void {
+    this.foundingDocument = document;
+    this.options.clock.afterIteration(() => this.proposeFounding());
+  }
+
+  private proposeFounding(): void {
+    const data = this.isStopped ? null : this.foundingDocument?.();
+    this.foundingDocument = null;
+    if (data != null) this.writeAccessZnode(ACCESS_PATH, data, () => undefined);
   }
 
   // Upstream: local clients
@@ -388,6 +401,7 @@ export class LeaderService implements Upstream {
     ids: Ids,
     { sessionError, ephemeralError }: SessionVerdict,
   ): Zxid | null {
+    if (this.foundingDocument !== null) this.proposeFounding();
     if (this.isStopped) return null;
     const { proposer, clock } = this.options;
     const zxid = proposer.nextZxid();

@@ -36,10 +36,12 @@ import { formatAddress, type NetAddress } from '../net/sockets.ts';
 import { ExitCode } from './exit-codes.ts';
 import { HaltError, startPort } from './halt.ts';
 import { KeyCheck } from './key-check.ts';
+import { PeerAdmission, type PeerAdmissionOptions } from './peer-admission.ts';
 import { UnlistedVoters } from './unlisted-voters.ts';
 
 export interface EnsembleNetOptions
-  extends Pick<EnsembleProbeOptions, 'reportFor' | 'onCaller' | 'onRepairRequest'> {
+  extends Pick<EnsembleProbeOptions, 'reportFor' | 'onCaller' | 'onRepairRequest'>,
+    Pick<PeerAdmissionOptions, 'access' | 'isUndecided' | 'onLearnerRefused'> {
   readonly config: PeerConfig;
   readonly log: Log;
   readonly onInput: (input: Input) => void;
@@ -64,6 +66,7 @@ const ZNODE_WIRE_BYTES = 76;
 
 export class EnsembleNet {
   readonly keys: KeyCheck;
+  readonly admission: PeerAdmission;
   readonly dialCheck: DialCheck;
   readonly election: ElectionPort;
   readonly ensembleProbe: EnsembleProbe;
@@ -124,6 +127,12 @@ export class EnsembleNet {
     });
     const refusingSids = (): number[] => this.dialCheck.otherKeySids;
     this.keys = new KeyCheck({ ...options, sids: this.otherSids, refusingSids });
+    this.admission = new PeerAdmission({
+      ...options,
+      isConfiguredAddress: (address) => this.isConfiguredAddress(address),
+      incarnationOf: (sid) => this.election.incarnationOf(sid),
+      dismiss: (link) => this.dismiss(link),
+    });
     const { intervalMs: heartbeatMs, limitMs: heartbeatLimitMs } = config.heartbeats;
     this.election = new ElectionPort({
       sid: config.sid,
@@ -139,6 +148,7 @@ export class EnsembleNet {
       electionAddress: formatAddress(ownServer.host, ownServer.electionPort),
       peers: this.electionAddresses,
       cnxTimeoutMs: config.cnxTimeoutMs,
+      admission: this.admission,
       isRefusedBy: (sid) => security?.refusals.has(sid) === true,
       mayHaveMoved: (sid, vote, remoteAddress) => {
         const versions = [parseConfigVersion(vote.config), config.configVersion];
@@ -154,7 +164,7 @@ export class EnsembleNet {
           else if (!unlisted.rejectIfUnlisted(from, notification, options.ensembleId?.() ?? null))
             this.onInput(input);
         },
-        onEnsembleProbe: (socket) => this.ensembleProbe.answer(socket),
+        onEnsembleProbe: (socket, isStranger) => this.ensembleProbe.answer(socket, isStranger),
         onLinkUp: (sid) => this.onInput({ type: 'electionLink', sid, isUp: true }),
         onLinkDown: (sid) => this.onInput({ type: 'electionLink', sid, isUp: false }),
       },
@@ -183,9 +193,13 @@ export class EnsembleNet {
       learnersMax: LIMITS.learnersMax,
       newImage: () => new TreeImage(HASH_KEY),
       handlers: {
-        onAccept: (link) => this.onInput({ type: 'linkAccepted', link }),
+        onAccept: (link, caller) => {
+          this.admission.onAccepted(link, caller);
+          this.onInput({ type: 'linkAccepted', link });
+        },
         onUp: (link) => this.onDialed(link),
         onMessage: (link, message) => {
+          if (!this.admission.checkIncoming(link, message)) return;
           if (this.rejectIfDuplicate(link, message)) return;
           this.keys.checkIncoming(link, message);
           this.onInput({ type: 'message', link, message: this.markIfUntrusted(link, message) });
@@ -253,6 +267,14 @@ export class EnsembleNet {
     this.quorum.listener.moveTo(listenHost, own.quorumPort);
   }
 
+  /** Call when the access rule may have changed. It may be called during a step. */
+  onAccessChange(): void {
+    // A member may have left its address.
+    this.memberAddresses.refresh();
+    this.admission.review();
+    this.election.reviewLinks();
+  }
+
   /** Sends the dying gasp to all peers. The server must send nothing else afterwards. */
   sendDyingGasp(reason: string): void {
     this.gasps?.broadcast(reason);
@@ -284,7 +306,10 @@ export class EnsembleNet {
   }
 
   send(link: number, message: ZabMessage): void {
-    this.quorum.send(link, this.keys.annotateOutgoing(link, message));
+    this.quorum.send(
+      link,
+      this.keys.annotateOutgoing(link, this.admission.annotateOutgoing(message)),
+    );
   }
 
   /**
@@ -328,6 +353,7 @@ export class EnsembleNet {
   closeLink(link: number, reason: string): void {
     this.dials.delete(link);
     this.keys.onClosed(link);
+    this.admission.onClosed(link);
     // Do not log NOT_THE_LEADER as a refusal: the other end, which may be only a port check, has
     // done nothing wrong.
     this.quorum.close(link, reason === NOT_THE_LEADER ? undefined : reason);
@@ -370,6 +396,18 @@ export class EnsembleNet {
     return true;
   }
 
+  private dismiss(link: number): void {
+    this.quorum.close(link);
+    this.onLinkDown(link, 'it is not admitted');
+  }
+
+  /** Without reconfiguration, no name is looked up until a caller needs that. */
+  private isConfiguredAddress(address: string): boolean {
+    const { reconfigEnabled, servers } = this.options.config;
+    if (!reconfigEnabled) this.memberAddresses.setHosts(servers.map(({ host }) => host));
+    return this.memberAddresses.includes(address);
+  }
+
   private isTrusted(remoteAddress: string): boolean {
     return (
       authenticatesServers(this.options.config) || this.memberAddresses.includes(remoteAddress)
@@ -397,6 +435,7 @@ export class EnsembleNet {
 
   private onLinkDown(link: number, reason: string): void {
     this.keys.onClosed(link);
+    this.admission.onClosed(link);
     const attempt = this.dials.get(link);
     this.dials.delete(link);
     if (attempt === undefined) this.onInput({ type: 'linkDown', link, reason });

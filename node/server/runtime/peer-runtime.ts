@@ -159,7 +159,10 @@ export class PeerRuntime {
     this.monitor = wiring.newBoardMonitor();
     this.guard = wiring.newDivergenceGuard(loaded);
     this.clients = newClientService(options, this.limits, this.replica, this.zab);
-    this.clients.access.onChange(() => this.boards.addresses.update());
+    this.clients.access.onChange(() => {
+      this.boards.addresses.update();
+      this.net?.onAccessChange();
+    });
     this.net = wiring.newEnsembleNet();
     const { limits, zab, net, replica, ages, clients, pauses } = this;
     const parts = { options, limits, zab, net, replica, ages, clients, pauses, step };
@@ -334,6 +337,12 @@ export class PeerRuntime {
     this.step({ type: 'transferLeadership', cause, reason, untilMs, ranks: this.boards.ranks() });
   }
 
+  /** Logs why a learner was refused, and shows that in the view of the boards. */
+  recordRejection(sid: number, reason: string): void {
+    if (this.boards.recordRejection(sid, reason))
+      this.options.log.error(`server ${sid} cannot join: ${reason}`);
+  }
+
   /**
    * Handles a failing board: notifies all peers, sends nothing further and exits. Nothing more is
    * written, because a write during a power failure can destroy flash storage.
@@ -490,8 +499,7 @@ export class PeerRuntime {
         this.boards.handleLearnerMessage(output.link, output.sid, output.message);
         return this.service.leaderService?.fromLearner(output.link, output.sid, output.message);
       case 'learnerRefused':
-        if (!this.boards.recordRejection(output.sid, output.reason)) return;
-        return this.options.log.error(`server ${output.sid} cannot join: ${output.reason}`);
+        return this.recordRejection(output.sid, output.reason);
       case 'fromLeader':
         this.guard.onLeaderMessage(output.message);
         if (output.message.type === 'boards') {

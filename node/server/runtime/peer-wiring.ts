@@ -24,6 +24,7 @@ import { BoardReports } from './board/board-reports.ts';
 import { REJOIN_TIMEOUTS } from './board/rejoin-backoff.ts';
 import { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
+import { isUndecided } from './founding-access.ts';
 import { MemberList } from './member-list.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 import { type LoadedData, newIncarnation, openStore, type StoreHandlers } from './peer-parts.ts';
@@ -49,6 +50,7 @@ interface WiredRuntime extends MonitoredServer {
   readonly dataStatus: DataStatus;
   readonly dialRefusals: readonly string[];
   transferLeadership(reason: string, cause?: TransferCause): void;
+  recordRejection(sid: number, reason: string): void;
   stop(): Promise<void>;
 }
 
@@ -192,6 +194,9 @@ export class PeerWiring {
       timers: clock,
       network: options.network ?? systemNetwork,
       boot: this.incarnation,
+      access: runtime.clients.access,
+      isUndecided: () => isUndecided(config, zab),
+      onLearnerRefused: (sid, reason) => runtime.recordRejection(sid, reason),
       ensembleId: () => zab.ensembleId,
       reportFor: (sid) => runtime.splitBrainGuard.reportFor(sid),
       onCaller: (report) => runtime.splitBrainGuard.record(report),

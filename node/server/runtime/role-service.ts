@@ -18,6 +18,7 @@ import type { LeaderService } from '../proposals/leader-service.ts';
 import { LearnerService } from '../proposals/learner-service.ts';
 import type { ClientService } from '../sessions/client-service.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
+import { buildFoundingDocument, isUndecided } from './founding-access.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 import { newLeaderService } from './peer-parts.ts';
 
@@ -93,6 +94,10 @@ export class RoleService {
       pauses,
     );
     this.leaderService = service;
+    if (isUndecided(config, zab))
+      service.found(() =>
+        buildFoundingDocument(config, net?.admission.unenforcingSids ?? [], options.log),
+      );
     // leaderServes=no applies only if other servers can serve the clients.
     if (config.leaderServes || config.servers.length <= 1) clients.begin(service, epoch);
     else clients.end('this server is the leader, and leaderServes is off');

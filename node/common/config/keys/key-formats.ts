@@ -1,5 +1,5 @@
 /** Parses the value of one key: numbers, switches, and the formats of some `picket.*` keys. */
-import { addressBits } from '../../../core/tree/acl/ip-match.ts';
+import { addressBits, rangeBits } from '../../../core/tree/acl/ip-match.ts';
 import { validatePath } from '../../../core/tree/path.ts';
 import { normalizePunctuation } from '../text-file.ts';
 import { BASE_RULE, isValidBaseTopic } from './mqtt-base.ts';
@@ -102,6 +102,12 @@ export function parseCommand(text: string, reject: Reject): readonly string[] {
   const words = text.split(/\s+/).filter((word) => word !== '');
   if (words.length === 0) reject('must be a program with its arguments, like systemctl poweroff');
   return words;
+}
+
+export function parseNetworks(text: string, reject: Reject): readonly string[] | undefined {
+  const entries = text.split(/[\s,]+/).filter((entry) => entry !== '');
+  if (entries.every((it) => it === 'subnet' || rangeBits(it) !== null)) return entries;
+  return reject('must list addresses, networks such as 192.168.1.0/24, or the word subnet');
 }
 
 export function parseHostNames(text: string, reject: Reject): readonly string[] {

@@ -81,6 +81,7 @@ export const PICKET_KEYS = {
     min: 65_536,
   }),
   'picket.access': choice('open', ACCESS_MODES, { traits: ['compared'] }),
+  'picket.access.founding': parsed(undefined, format.parseNetworks, { traits: ['access'] }),
   'picket.sasl.jaasFile': file({ traits: ['perServer', 'access'] }),
 
   // Ensemble

@@ -14,7 +14,7 @@ import type { Log } from '../../../core/log-sink.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import type { Network, Socket } from '../network.ts';
 import { formatAddress, type NetAddress } from '../sockets.ts';
-import { encodeProbeResponse } from './election-identity.ts';
+import { listProbeResponses } from './election-identity.ts';
 import type { PeerPortName, PeerSecurity } from './security/peer-security.ts';
 import { KeyRefusal, Refusal } from './security/refusals.ts';
 
@@ -188,14 +188,14 @@ export class DialCheck {
     };
     const cancelDeadline = timers.after(this.timeoutMs, () => abort('no response'));
     socket.once('connect', () => (port === 'quorum' ? succeed() : socket.write(encodeProbe())));
-    const expected = boot === null ? '' : encodeProbeResponse(boot).toString('latin1');
+    const expected = boot === null ? [''] : listProbeResponses(boot);
     let response = '';
     socket.on('data', (chunk) => {
       // A refusal notice has already destroyed the socket.
       if (socket.destroyed || isDone) return;
       response += chunk.toString('latin1');
-      if (response.startsWith(expected)) succeed();
-      else if (!expected.startsWith(response)) abort('another process responds');
+      if (expected.some((it) => response.startsWith(it))) succeed();
+      else if (!expected.some((it) => it.startsWith(response))) abort('another process responds');
     });
     socket.on('error', (error) => {
       if (error instanceof Refusal) finish(error);

@@ -43,7 +43,7 @@ export class ElectionClaims {
   }
 
   add(claimant: Claimant): void {
-    const { sid, from, address } = claimant;
+    const { sid, from, address, isStranger = false } = claimant;
     const [oldest] = this.pending;
     if (this.pending.size >= CLAIMS_MAX) oldest?.();
     let latest: Notification | null = null;
@@ -66,7 +66,8 @@ export class ElectionClaims {
         // Show that we support pings, so that the claimant can keep the link alive while we verify
         // its identity.
         if (!claimant.wantsCallback) link.ping();
-        cancelStep = this.identity.verify({ sid, from, boot: vote.boot }, address, (verdict) => {
+        const claim = { sid, from, boot: vote.boot, isStranger };
+        cancelStep = this.identity.verify(claim, address, (verdict) => {
           this.pending.delete(abandon);
           claimant.onChecked(link, latest ?? vote, verdict);
         });

@@ -5,6 +5,7 @@
  * incarnation (its random id), to compare with the one in the vote.
  */
 
+import { createHash } from 'node:crypto';
 import { encodeProbe } from '../../../common/jute/initial-message.ts';
 import type { Advice } from '../../../core/boards/board-format.ts';
 import type { Cancel, Timers } from '../../../core/clock.ts';
@@ -25,6 +26,8 @@ export interface Claim {
   readonly from: string;
   /** The sender's incarnation (the random id of its process). ZooKeeper servers send none. */
   readonly boot: string | undefined;
+  /** Its failure is no conflict between members. */
+  readonly isStranger?: boolean;
 }
 
 export interface IdConflict {
@@ -45,6 +48,7 @@ export interface ElectionIdentityOptions {
 /** Long enough for a connection attempt to fall back to the second address of a name. */
 const PROBE_TIMEOUT_MS = 1500;
 const RESPONSE_CHARS_MAX = 64;
+const MASK_PREFIX = '#';
 /** A conflict expires if it is not seen again within this time. */
 const CONFLICT_TTL_MS = 15_000;
 
@@ -92,7 +96,7 @@ export class ElectionIdentity {
     const finish = (verdict: IdentityVerdict): void => {
       if (isDone) return;
       cancel();
-      this.record(claim, verdict);
+      if (claim.isStranger !== true) this.record(claim, verdict);
       done(verdict);
     };
     // Time out one event-loop iteration later, to read a response that arrived during a stall.
@@ -112,7 +116,8 @@ export class ElectionIdentity {
     });
     socket.on('data', (chunk) => {
       response += chunk.toString('latin1');
-      if (response.endsWith('\n')) finish(response === `${claim.boot}\n` ? 'genuine' : 'duplicate');
+      const isGenuine = listProbeResponses(claim.boot ?? '').includes(response);
+      if (response.endsWith('\n')) finish(isGenuine ? 'genuine' : 'duplicate');
       else if (response.length > RESPONSE_CHARS_MAX) finish(verdictOnFailure);
     });
     return cancel;
@@ -137,6 +142,15 @@ export class ElectionIdentity {
 
 export function encodeProbeResponse(boot: string): Buffer {
   return Buffer.from(`${boot}\n`, 'latin1');
+}
+
+/** What a stranger is told: it can be compared with an incarnation, but not used as one. */
+export function maskIncarnation(boot: string): string {
+  return `${MASK_PREFIX}${createHash('sha256').update(boot).digest('hex').slice(0, 32)}`;
+}
+
+export function listProbeResponses(boot: string): string[] {
+  return boot.startsWith(MASK_PREFIX) ? [] : [`${boot}\n`, `${maskIncarnation(boot)}\n`];
 }
 
 export function explainIdConflict(conflict: IdConflict): Advice {

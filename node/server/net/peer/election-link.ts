@@ -57,6 +57,10 @@ export class ElectionLink {
     return this.socket.remoteAddress ?? '';
   }
 
+  get isAuthenticated(): boolean {
+    return this.socket.isAuthenticated === true;
+  }
+
   /** Starts reading. `rest` is the data received after the initial message. */
   start(rest: Buffer): void {
     const { socket } = this;

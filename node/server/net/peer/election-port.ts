@@ -13,7 +13,7 @@
  * except that an observer restores its connections to the voters.
  *
  * A guest is a server that is not listed in the local zoo.cfg. Guests are accepted because they may
- * be observers.
+ * be observers, unless they are strangers to a closed ensemble.
  */
 
 import { encodeLengthPrefixed } from '../../../common/formats/frames.ts';
@@ -23,7 +23,7 @@ import {
   isEnsembleProbe,
   isProbe,
 } from '../../../common/jute/initial-message.ts';
-import { encodeNotification } from '../../../common/jute/notification.ts';
+import { decodeNotification, encodeNotification } from '../../../common/jute/notification.ts';
 import { systemTimers } from '../../../common/system/system-clock.ts';
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
@@ -33,12 +33,17 @@ import { unmapIpv4 } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { countPeerRefusal, LogLimiter } from '../log-limiter.ts';
 import { isLoopback, RESOLVE_INTERVAL_MS } from '../names.ts';
-import type { Network, Socket } from '../network.ts';
+import type { Caller, Network, Socket } from '../network.ts';
 import { configureSocket, formatAddress, formatRemote, type NetAddress } from '../sockets.ts';
 import { systemNetwork } from '../system-network.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
-import { ElectionIdentity, encodeProbeResponse, type IdConflict } from './election-identity.ts';
+import {
+  ElectionIdentity,
+  encodeProbeResponse,
+  type IdConflict,
+  maskIncarnation,
+} from './election-identity.ts';
 import { ElectionLink, type ElectionLinkHandlers } from './election-link.ts';
 import { Refusal } from './security/refusals.ts';
 
@@ -48,7 +53,16 @@ export interface ElectionHandlers {
   onLinkUp?(sid: number): void;
   onLinkDown?(sid: number): void;
   /** Takes over the connection: see ensemble-probe.ts. */
-  onEnsembleProbe?(socket: Socket): void;
+  onEnsembleProbe?(socket: Socket, isStranger: boolean): void;
+}
+
+/** See runtime/peer-admission.ts. */
+export interface ElectionAdmission {
+  /** A stranger cannot be a guest. */
+  isStranger(caller: Caller): boolean;
+  /** Whether a stranger that claims a member's id must have that member's incarnation. */
+  readonly needsProof: boolean;
+  recordRefusal(caller: Caller): void;
 }
 
 export interface ElectionLimits {
@@ -79,6 +93,7 @@ export interface ElectionPortOptions {
   /** Timeout for outgoing dials and for the initial message of an incoming connection. */
   readonly cnxTimeoutMs: number;
   readonly handlers: ElectionHandlers;
+  readonly admission?: ElectionAdmission;
   /**
    * Whether the vote's sender may have a new address from a reconfiguration that one of the two
    * servers has missed.
@@ -323,14 +338,28 @@ export class ElectionPort {
    * different incarnation is already connected as the real server.
    */
   isDuplicate(sid: number, boot: string | undefined, remoteAddress: string): boolean {
-    const slot = this.slots.get(sid);
-    const knownBoot = slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
+    const knownBoot = this.incarnationOf(sid);
     if (knownBoot === undefined || boot === undefined || boot === knownBoot) return false;
     const port = this.options.peers.get(sid)?.port;
     if (port === undefined || this.identity.isExpected(sid, remoteAddress)) return false;
     const from = formatAddress(unmapIpv4(remoteAddress), port);
     this.identity.record({ sid, from }, 'duplicate');
     return true;
+  }
+
+  /** Undefined unless a verified link has delivered a vote. */
+  incarnationOf(sid: number): string | undefined {
+    const slot = this.slots.get(sid);
+    return slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
+  }
+
+  /** Closes the links of strangers that are not known to be members. */
+  reviewLinks(): void {
+    const { admission, peers } = this.options;
+    for (const slot of [...this.slots.values()]) {
+      if (peers.has(slot.sid) && this.incarnationOf(slot.sid) !== undefined) continue;
+      if (slot.link !== null && admission?.isStranger(slot.link)) this.dropLink(slot);
+    }
   }
 
   disconnect(sid: number): void {
@@ -401,21 +430,28 @@ export class ElectionPort {
   /** Handles the initial message of an incoming connection. */
   private admit(message: InitialMessage, socket: Socket, rest: Buffer): void {
     const { sid, addresses } = message;
-    const { sid: self, boot, peers } = this.options;
+    const { sid: self, boot, peers, admission } = this.options;
     const mismatch = socket.checkClaimedSid?.(sid) ?? null;
     if (mismatch !== null) {
       this.refuse(socket, mismatch);
       return;
     }
     const { onEnsembleProbe } = this.options.handlers;
-    if (onEnsembleProbe !== undefined && isEnsembleProbe(message)) return onEnsembleProbe(socket);
+    const isStranger = admission?.isStranger(socket) === true;
+    if (onEnsembleProbe !== undefined && isEnsembleProbe(message))
+      return onEnsembleProbe(socket, isStranger);
     if (boot !== undefined && isProbe(message)) {
-      socket.write(encodeProbeResponse(boot));
+      socket.write(encodeProbeResponse(isStranger ? maskIncarnation(boot) : boot));
       socket.once(
         'close',
         this.timers.after(this.options.cnxTimeoutMs, () => socket.destroy()),
       );
       this.halfClose(socket);
+      return;
+    }
+    if (isStranger && (sid === null || !peers.has(sid))) {
+      admission?.recordRefusal(socket);
+      socket.destroy();
       return;
     }
     if (sid === null) {
@@ -439,11 +475,12 @@ export class ElectionPort {
         return;
       }
       const port = addresses[0]?.port ?? address.port;
-      if (port !== address.port || !this.identity.isExpected(sid, remoteAddress)) {
+      const needsProof = isStranger && admission?.needsProof === true;
+      if (needsProof || port !== address.port || !this.identity.isExpected(sid, remoteAddress)) {
         const from = formatAddress(unmapIpv4(remoteAddress), port);
         this.admitClaimant(
           slot,
-          { from, address, socket, rest },
+          { from, address, socket, rest, isStranger: needsProof },
           dialBackAddress({ ...(addresses[0] ?? address), port }, socket),
         );
         return;
@@ -459,22 +496,33 @@ export class ElectionPort {
 
   private admitClaimant(
     slot: PeerSlot,
-    claimant: Pick<Claimant, 'from' | 'address' | 'socket' | 'rest'>,
+    claimant: Pick<Claimant, 'from' | 'address' | 'socket' | 'rest' | 'isStranger'>,
     advertised: NetAddress,
   ): void {
     const { sid } = slot;
     const { remoteAddress = '' } = claimant.socket;
+    const { isStranger = false } = claimant;
     const wantsCallback = sid < this.options.sid;
     const previousLink = slot.link;
     this.claims.add({
       ...claimant,
       sid,
       wantsCallback,
-      lastVote: () => slot.lastNotification,
+      lastVote: () => {
+        if (!isStranger || slot.lastNotification === null) return slot.lastNotification;
+        const { boot: _, ...vote } = decodeNotification(slot.lastNotification);
+        return encodeNotification(vote);
+      },
       onClosed: () => {
-        if (wantsCallback) this.dialBack(slot);
+        // A callback replaces the link, which a stranger must not be able to cause.
+        if (wantsCallback && !isStranger) this.dialBack(slot);
+        else if (wantsCallback && slot.link === null) this.scheduleDial(slot);
       },
       onChecked: (link, vote, verdict) => {
+        if (isStranger && (verdict !== 'genuine' || vote.boot === undefined)) {
+          this.options.admission?.recordRefusal({ remoteAddress });
+          return link.close();
+        }
         // An unverified claimant (see election-claims.ts) replaces a link only if the identity
         // probe could not reach the configured address, and the link is older than that probe.
         const mayTakeSlot =

@@ -22,7 +22,7 @@ import type { Timers } from '../../../core/clock.ts';
 import { ENSEMBLE_ID_DIGITS } from '../../../core/zab/identity.ts';
 import type { Network, Socket } from '../network.ts';
 import type { NetAddress } from '../sockets.ts';
-import { encodeProbeResponse } from './election-identity.ts';
+import { encodeProbeResponse, maskIncarnation } from './election-identity.ts';
 import { Refusal } from './security/refusals.ts';
 
 export interface EnsembleProbeOptions {
@@ -116,15 +116,19 @@ export class EnsembleProbe {
         socket.write(seal(own, calleeBoot, clusterKey?.first));
         return;
       }
-      const { report, isAuthentic } = this.open(line);
+      const { report, isAuthentic } = this.open(line, this.options.boot);
       if (isAuthentic && report?.from === sid && report.ensemble.isSettled) result = report;
       socket.destroy();
     });
   }
 
-  /** Takes over a connection whose initial message was an ensemble probe. */
-  answer(socket: Socket): void {
-    const { boot, reportFor, onCaller, onRepairRequest } = this.options;
+  /**
+   * Takes over a connection whose initial message was an ensemble probe. A stranger is answered,
+   * because it may be a former member that must learn of a recovery. Only a key makes it believed.
+   */
+  answer(socket: Socket, isStranger = false): void {
+    const { reportFor, onCaller, onRepairRequest } = this.options;
+    const boot = isStranger ? maskIncarnation(this.options.boot) : this.options.boot;
     const [oldest] = this.callers;
     if (oldest !== undefined && this.callers.size >= CALLERS_MAX) {
       this.callers.delete(oldest);
@@ -134,12 +138,13 @@ export class EnsembleProbe {
     this.readLines(socket, this.callers, CHARS_MAX, (line) => {
       if (isAnswered) return;
       isAnswered = true;
-      const { report, isAuthentic, key } = this.open(line);
+      const { report, key, ...opened } = this.open(line, boot);
+      const isAuthentic = isStranger ? key !== undefined : opened.isAuthentic;
       const respond = (repair?: RepairResponse): void => {
         if (socket.destroyed) return;
         const own = report && reportFor(report.from);
         if (report !== null && own !== null)
-          socket.write(seal({ ...own, ...(repair && { repair }) }, report.boot, key));
+          socket.write(seal({ ...own, boot, ...(repair && { repair }) }, report.boot, key));
         socket.end();
       };
       if (report?.needsRepair && isAuthentic && onRepairRequest) onRepairRequest(report, respond);
@@ -180,12 +185,15 @@ export class EnsembleProbe {
   }
 
   /** `key` is the key with which the sender has signed. */
-  private open(line: string): {
+  private open(
+    line: string,
+    boot: string,
+  ): {
     report: EnsembleReport | null;
     isAuthentic: boolean;
     key: Uint8Array | undefined;
   } {
-    const { sid, boot, clusterKey } = this.options;
+    const { sid, clusterKey } = this.options;
     const [body = '', macText = ''] = line.split(' ');
     const mac = Buffer.from(macText, 'base64');
     const key = (clusterKey === undefined ? [] : acceptedKeys(clusterKey)).find((it) => {

@@ -39,8 +39,12 @@ export class MemberAddresses {
       return true;
     if (this.timers.nowMs() < this.nextLookupAtMs) return false;
     this.nextLookupAtMs = this.timers.nowMs() + LOOKUP_INTERVAL_MS;
-    for (const host of this.addressesByHost.keys()) this.lookUp(host);
+    this.refresh();
     return false;
+  }
+
+  refresh(): void {
+    for (const host of this.addressesByHost.keys()) this.lookUp(host);
   }
 
   private lookUp(host: string): void {

@@ -15,7 +15,7 @@ import type { ZabMessage } from '../../../core/zab/messages.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { countPeerRefusal, LogLimiter } from '../log-limiter.ts';
-import type { Network, Socket } from '../network.ts';
+import type { Caller, Network, Socket } from '../network.ts';
 import { configureSocket, formatAddress, formatRemote, type NetAddress } from '../sockets.ts';
 import { systemNetwork } from '../system-network.ts';
 import type { LinkStats } from './link-stats.ts';
@@ -23,7 +23,7 @@ import { type OutgoingSnapshot, QuorumLink } from './quorum-link.ts';
 
 export interface QuorumHandlers {
   /** A learner has connected; its link is up. */
-  onAccept(link: number): void;
+  onAccept(link: number, caller: Caller): void;
   /** An outgoing link is up. */
   onUp(link: number): void;
   onMessage(link: number, message: ZabMessage): void;
@@ -222,7 +222,7 @@ export class QuorumPort {
     this.learners.add(link.id);
     this.unidentified.set(link.id, this.timers.nowMs());
     this.remotes.set(link.id, formatRemote(socket));
-    this.options.handlers.onAccept(link.id);
+    this.options.handlers.onAccept(link.id, socket);
   }
 
   /** Evicts the oldest unidentified connection, so that it cannot lock a learner out. */

@@ -1,5 +1,6 @@
 /** Checks, normalizes and compares the addresses and networks of `picket allow`. */
-import { isIP, SocketAddress } from 'node:net';
+import { isIP } from 'node:net';
+import { formatAddressBits } from '../../../common/names/interfaces.ts';
 import { rangeBits } from '../../../core/tree/acl/ip-match.ts';
 import { CommandError } from '../command/command-error.ts';
 
@@ -21,12 +22,12 @@ export function normalizeEntry(text: string): string {
     throw new CommandError(
       `${text}: the prefix length must be ${offset} to ${offset + all.length}`,
     );
-  if (length === all.length) return formatAddress(all);
-  const network = `${formatAddress(all.slice(0, length).padEnd(all.length, '0'))}/${length}`;
+  if (length === all.length) return formatAddressBits(all);
+  const network = `${formatAddressBits(all.slice(0, length).padEnd(all.length, '0'))}/${length}`;
   // `ip address` prints this form, so its user may mean either.
   if (all.includes('1', length))
     throw new CommandError(
-      `${text} is ambiguous; write ${formatAddress(all)} for one machine, ` +
+      `${text} is ambiguous; write ${formatAddressBits(all)} for one machine, ` +
         `or ${network} for its whole network`,
     );
   return network;
@@ -35,14 +36,6 @@ export function normalizeEntry(text: string): string {
 /** Whether every address of `inner` is in `outer`. Both must be valid. */
 export function covers(outer: string, inner: string): boolean {
   return rangeBits(inner)?.startsWith(rangeBits(outer) ?? '?') === true;
-}
-
-function formatAddress(bits: string): string {
-  const groups = (size: number): number[] =>
-    Array.from(bits.matchAll(new RegExp(`.{${size}}`, 'g')), ([it]) => Number.parseInt(it, 2));
-  if (bits.length === 32) return groups(8).join('.');
-  const address = groups(16).map((it) => it.toString(16));
-  return new SocketAddress({ address: address.join(':'), family: 'ipv6' }).address;
 }
 
 function explainInvalid(text: string): string {

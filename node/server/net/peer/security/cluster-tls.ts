@@ -68,6 +68,7 @@ export class ClusterTls implements TlsMethod {
     } catch (error) {
       throw socket.isAbandoned ? error : explainFailedDial(error);
     }
+    socket.isAuthenticated = true;
   }
 
   /** Refuses a peer with an unknown key id before doing any cryptographic work. */
@@ -88,6 +89,7 @@ export class ClusterTls implements TlsMethod {
       },
     );
     if (keyIdentity === undefined) throw new Refusal('it did not use the cluster key');
+    socket.isAuthenticated = true;
   }
 }
 

@@ -19,6 +19,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
   remoteAddress: string | undefined;
   remotePort: number | undefined;
   isHandshaking = false;
+  isAuthenticated = false;
   checkClaimedSid: NonNullable<Socket['checkClaimedSid']> = () => null;
   /** This side called `destroy`, so a failed handshake must not be blamed on the peer. */
   isAbandoned = false;

@@ -1,0 +1,71 @@
+/** Who is a stranger on the ports between servers. `closed-peers.slow.ts` has whole ensembles. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadConfig } from '../../../../node/common/config/load-config.ts';
+import { DataTree } from '../../../../node/core/tree/data-tree.ts';
+import { PeerAdmission } from '../../../../node/server/runtime/peer-admission.ts';
+import { AccessControl } from '../../../../node/server/sessions/access/access-control.ts';
+import { Replica } from '../../../../node/storage/replica/replica.ts';
+import { ManualClock } from '../../../helpers/sim/manual-clock.ts';
+import { RecordingLog } from '../../../helpers/system/recording-log.ts';
+import { tempDir } from '../../../helpers/system/temp-dir.ts';
+
+const STRANGER = { remoteAddress: '::ffff:192.0.2.9' };
+
+function create(mode: string) {
+  const text = `dataDir=${tempDir()}\nclientPort=2181\npicket.access=${mode}`;
+  const { config } = loadConfig(text, { file: 'zoo.cfg' });
+  const [clock, log, dismissed] = [new ManualClock(), new RecordingLog(), [] as number[]];
+  const replica = new Replica(new DataTree(), null);
+  const admission = new PeerAdmission({
+    config,
+    access: new AccessControl({
+      replica,
+      logins: config.logins,
+      clock,
+      log,
+      ownAddresses: () => [],
+    }),
+    isUndecided: () => mode === 'new',
+    isConfiguredAddress: (address) => address === '192.0.2.2',
+    incarnationOf: () => undefined,
+    dismiss: (link) => dismissed.push(link),
+    onLearnerRefused: () => undefined,
+    timers: clock,
+    log,
+  });
+  return { admission, log, dismissed };
+}
+
+test('an address in a server line, or the cluster key, suffices', () => {
+  assert.ok(!create('open').admission.isStranger(STRANGER));
+  for (const { admission } of ['closed', 'new'].map(create)) {
+    assert.ok(admission.isStranger(STRANGER));
+    assert.ok(!admission.isStranger({ ...STRANGER, isAuthenticated: true }));
+    assert.ok(!admission.isStranger({ remoteAddress: '::ffff:192.0.2.2' }));
+  }
+});
+
+test('silent strangers hold few slots, and can send nothing but their id', () => {
+  const { admission, dismissed } = create('closed');
+  admission.onAccepted(0, { remoteAddress: '192.0.2.2' });
+  for (let link = 1; link <= 10; link += 1) admission.onAccepted(link, STRANGER);
+  assert.ok(!admission.checkIncoming(10, { type: 'ack', zxid: 1 }));
+  assert.deepEqual(dismissed, [1, 2, 10]);
+});
+
+test('only a closed learner complains of a leader that would serve anyone', () => {
+  const countErrors = (mode: string, enforcesAccess: boolean): number => {
+    const { admission, log } = create(mode);
+    const info = { type: 'leaderInfo', epoch: 1, protocolVersion: 0, enforcesAccess } as const;
+    assert.ok(admission.checkIncoming(1, info));
+    return log.count(/^error: .*upgrade the leader/);
+  };
+  const counts = [countErrors('closed', false), countErrors('closed', true)];
+  assert.deepEqual([...counts, countErrors('open', false)], [1, 0, 0]);
+});
+
+test('picket.access.founding must list addresses', () => {
+  const text = `dataDir=${tempDir()}\nclientPort=2181\npicket.access.founding=subnet,laptop`;
+  assert.throws(() => loadConfig(text, { file: 'zoo.cfg' }), /founding.*must list addresses/);
+});
