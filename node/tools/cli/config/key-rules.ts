@@ -43,7 +43,7 @@ const PROCEDURES: readonly Procedure[] = [
     helpCommand('setups/reconfiguration#enabling-reconfiguration'),
   ],
   [/^db\.autocreate$/, helpCommand('operate/joining#enabling-automatic-voters')],
-  [/^DigestAuthenticationProvider\./, helpCommand('operate/security#super-user')],
+  [/^DigestAuthenticationProvider\./, helpCommand('reference/security#super-user-password')],
 ];
 
 const NO_SETTINGS = new Settings('', '', new Findings());
