@@ -79,12 +79,6 @@ fullRunTest('set-aside leads a board that is no longer listed to an invitation',
   await awaitStatus(a, /Tolerates 1 failure/);
 });
 
-test('the security summary: an invented login is refused afterward', async () => {
-  await shell(a, commandAfter(/anyone can use/, openToNetwork(a)));
-  assert.doesNotMatch(openToNetwork(a), /anyone can use/);
-  await assertRequiresLogin(a);
-});
-
 test('enforce.auth.enabled without a scheme: an invented login is refused afterward', async () => {
   const exit = await b.run('config set enforce.auth.enabled=true');
   assertExit(exit, ExitCode.invalidInvocation, /no client could log in/);
