@@ -144,8 +144,8 @@ function explainAdmission({ address, requiresLogin, hasLogin }: Refusal): string
   const rejection = 'does not accept this login; check the user name and password';
   if (requiresLogin) {
     if (hasLogin) return rejection;
-    const remedy = 'set PICKET_SASL_FILE to a file with NAME:PASSWORD';
-    return `requires a login; ${remedy}. To add a user, run on any board: sudo picket user add NAME`;
+    const remedy = 'set PICKET_SASL_FILE to a file with NAME:PASSWORD. To add a user';
+    return `requires a login; ${remedy}, run on any board: sudo picket user add NAME`;
   }
   // Most systems connect from a temporary IPv6 address, which changes daily within its /64.
   const network = /^(?!fe80)(?:\w+:){4}/.exec(address)?.[0];

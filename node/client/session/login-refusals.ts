@@ -1,7 +1,7 @@
 /**
- * Decides when refusals end a session. Servers can differ in the users and addresses that they know,
- * so one's refusal does not mean that the others refuse too. An instance lasts until a server admits
- * the client.
+ * Decides when refusals end a session. Servers can differ in the users and addresses that they
+ * know, so one's refusal does not mean that the others refuse too. An instance lasts until a server
+ * admits the client.
  */
 import { isThisMachine } from '../../common/config/local-names.ts';
 import { LoginError, RefusedError } from './client-error.ts';

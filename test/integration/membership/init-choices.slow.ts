@@ -35,6 +35,7 @@ test('joining boards inherit the choices and secrets, and leave deletes them', a
     },
   );
   const [, password = ''] = /user +ann\n +password +(\w+)/.exec(first) ?? [];
+  assert.match(first, /PICKET_SASL_FILE.*kazoo/s);
 
   const { program, join } = await a.invite(init);
   assert.match(program.output, /keep their passwords: ann.*user and broker passwords/s);

@@ -16,6 +16,7 @@ const BLOCKS = blocksOf(readFile('docs/start/first-hour.md'));
 const NAMES = 'board1.local,board2.local,board3.local';
 /** Runs until it reads a line. */
 const HOLD = `sh -c 'echo held; read line'`;
+const NPX = 'npx() { "$@"; }\n';
 
 const site = await Site.start({ boards: 4 });
 const { rig } = site;
@@ -137,16 +138,17 @@ print(server.accept()[0].recv(99))'`,
 
   it('refuses the computer, and prints the command that admits it', async () => {
     await site.installPackage(computer);
-    const { output, code } = await computer.openTerminal(labScript()).awaitExit(WAIT_MS);
-    const commands = output.match(/sudo picket allow [\d.]+/g) ?? [];
-    assert.deepEqual([commands.length, code], [2, ExitCode.denied], output);
-    await third.shAsUser(
-      typed('picket allow').replace(/^sudo picket allow \S+$/, `${commands[0]}`),
-    );
+    let allow = '';
+    for (const line of typed('lab run').split('\n')) {
+      const { output, code } = await computer.openTerminal(NPX + line).awaitExit(WAIT_MS);
+      assert.equal(code, ExitCode.denied, output);
+      [allow] = /sudo picket allow \S+/.exec(output) ?? assert.fail(output);
+    }
+    await third.shAsUser(typed('picket allow').replace(/^sudo picket allow \S+$/, allow));
   });
 
   it('runs the lab', async (t) => {
-    const lab = computer.openTerminal(labScript());
+    const lab = computer.openTerminal(NPX + typed('lab run'));
     t.after(() => lab.stop());
     const [, number] = await lab.waitFor(/Unplug .*?board(\d)/);
     const leader = rig.board(Number(number));
@@ -168,10 +170,6 @@ function typed(words: string, offset = 0): string {
   assert.ok(index >= 0 && block, `the page has no block with "${words}"`);
   unusedBlocks.delete(block);
   return block.text.trimEnd();
-}
-
-function labScript(): string {
-  return `npx() { "$@"; }\n${typed('lab run')}`;
 }
 
 function assertPrinted(words: string, output: string): void {

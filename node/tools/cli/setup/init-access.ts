@@ -3,6 +3,7 @@ import { boardCommand } from '../../../common/config/remedies.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { replaceFileSync } from '../../../storage/log/replace-file.ts';
 import { AccessStore } from '../../management/access/access-store.ts';
+import { loginLines } from '../../management/access/login-lines.ts';
 import { listUsers, withPassword } from '../../management/access/stored-users.ts';
 import { checkUserName, generatePassword, readUsers } from '../../management/board/board-users.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
@@ -81,4 +82,5 @@ async function addFirstUser(
     print('This password is shown only once:', `  user      ${user}`, `  password  ${password}`);
   }
   await store.update((it) => withPassword(it, user, password));
+  print(...loginLines(user));
 }

@@ -3,17 +3,15 @@ import fs from 'node:fs';
 import process from 'node:process';
 import { findUrlMistake } from '../../../common/config/keys/key-formats.ts';
 import { CA_FILE_KEY } from '../../../common/config/keys/mqtt-tls-keys.ts';
-import {
-  type ConfigReadResult,
-  readConfig,
-  readConfigText,
-} from '../../../common/config/load-config.ts';
+import { readConfig, readConfigText } from '../../../common/config/load-config.ts';
+import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../../common/config/secret-file.ts';
 import { escapePropertyValue } from '../../../common/formats/property-value.ts';
 import type { LocalBoard, Values } from '../../management/board/local-board.ts';
 import { isClosedByKeys, refuseOpenBroker } from '../../management/checks/open-broker.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { warn } from '../../management/command/report.ts';
+import { queryOwnServer } from '../../management/members/ensemble-state.ts';
 import { readPassword } from '../common/password-input.ts';
 import { type AccessOptions, planAccess } from './init-access.ts';
 import { type FilePlan, planFiles, readCertificates } from './shared-files.ts';
@@ -58,15 +56,16 @@ export async function readChoices(board: LocalBoard, options: ChoiceOptions): Pr
     ...plan.values,
   };
   // The CA has not been copied to its place yet.
-  const { config: planned, findings } = previewConfig(board, {
+  const planned = previewConfig(board, {
     ...values,
     ...(mqttCaFile && { [CA_FILE_KEY]: mqttCaFile }),
   });
   const isChanged = mqtt !== undefined || needsBroker || 'picket.access' in access;
-  // An invalid URL has its own error later, and may contain a password.
-  const isValid = !findings.problems.some(({ key }) => key === 'picket.mqtt.url');
   const remedies = { login: 'add --mqtt-username NAME', public: 'add --mqtt-public' };
-  if (isChanged && isValid && !options.open && isClosedByKeys(planned))
+  // Only the running server knows whether `picket access close` has closed the ensemble.
+  const isClosed = async (): Promise<boolean> =>
+    isClosedByKeys(planned) || (await queryOwnServer(board))?.access === 'closed';
+  if (planned.mqtt && isChanged && !options.open && (await isClosed()))
     await refuseOpenBroker(planned.mqtt, remedies);
   const hadLogins = /^# Before picket leave: \s*(enforce\.auth|sessionRequire)/m.test(
     readConfigText(board.file),
@@ -79,11 +78,11 @@ export async function readChoices(board: LocalBoard, options: ChoiceOptions): Pr
 }
 
 /** A later line overrides an earlier one. */
-function previewConfig({ file }: LocalBoard, values: Values): ConfigReadResult {
+function previewConfig({ file }: LocalBoard, values: Values): PeerConfig {
   const lines = Object.entries(values).flatMap(([key, value]) =>
     value === null ? [] : `${key}=${escapePropertyValue(value)}`,
   );
-  return readConfig([readConfigText(file), '', ...lines].join('\n'), { file });
+  return readConfig([readConfigText(file), '', ...lines].join('\n'), { file }).config;
 }
 
 async function readBrokerPassword(
