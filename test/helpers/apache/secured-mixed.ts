@@ -13,14 +13,18 @@ export const APACHE_SID = 1;
  * callback. One of them leads when `body` starts; the ZooKeeper server may not be serving yet.
  */
 export async function withSecuredMix(
-  lines: { readonly apache: readonly string[]; readonly picket: readonly string[] },
+  lines: {
+    readonly apache: readonly string[];
+    readonly picket: readonly string[];
+    readonly apacheJaasFile?: string;
+  },
   body: (picket: Ensemble, apache: Ensemble) => Promise<void>,
 ): Promise<void> {
   const members = (await claimMembers(3, 0)).filter(({ sid }) => sid !== APACHE_SID);
   const apache = await ApacheEnsemble.start(1, {
     foreign: members,
     config: [...lines.apache, 'fips-mode=false'],
-    jvmFlags: [`-Djava.security.auth.login.config=${jaasFile()}`],
+    jvmFlags: [`-Djava.security.auth.login.config=${lines.apacheJaasFile ?? jaasFile()}`],
     wait: false,
   });
   let picket: Ensemble | undefined;

@@ -16,6 +16,7 @@ import { killAll, Program } from '../../helpers/system/processes.ts';
 /** The session timeout and `syncLimit`. */
 const HOLD_MS = 2000;
 const SETTINGS = ['tickTime=200', 'initLimit=50', 'syncLimit=5', 'maxSessionTimeout=1000'];
+const ACCESS = /^access +open, unless .*\nusers +ana\nallowed +192.0.2.7$/m;
 const PRINTED = / (restore --manage-services --join .* --yes)/;
 
 describe('--manage-services on boards that have joined', () => {
@@ -36,7 +37,10 @@ describe('--manage-services on boards that have joined', () => {
       systemds.set(board, systemd);
       board.options = { env: systemd.env };
     }
+    a.set('picket.access=closed');
     await (await form(a, b, c)).program.stop('SIGINT');
+    await a.succeeds('user add ana');
+    await b.succeeds('allow 192.0.2.7');
     b.set('picket.domain.2=power=ups2');
     await b.succeeds(`backup ${b.path('own.backup')} --allow-same-disk`);
     await a.write('/later');
@@ -89,6 +93,7 @@ describe('--manage-services on boards that have joined', () => {
 
     const alone = await b.run(`${restoreOn(b)} --wait 0`);
     assertExit(alone, 42, /old ensemble serves on servers 1.*data is unchanged/s);
+    assert.match(alone.output, ACCESS);
     assert.equal(pidOf(b), undefined);
     await a.write('/meanwhile');
 
@@ -137,8 +142,9 @@ describe('--manage-services on boards that have joined', () => {
     const waitingMs = performance.now();
     await recovery.waitFor(/Copied the data/);
     assert.ok(performance.now() - waitingMs >= HOLD_MS / 2);
-    assertExit(await recovery.awaitExit(60_000), 0, /now belongs to ensemble/);
+    assertExit(await recovery.awaitExit(60_000), 0, ACCESS);
     await a.assertHas('/kept');
+    await a.succeeds('user remove ana');
   });
 
   it("does not take the line of the board that has got a lost board's id", async () => {

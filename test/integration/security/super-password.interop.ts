@@ -1,15 +1,20 @@
-/** Root manages boards in network namespaces, while tcpdump records their switch. */
+/** Root manages an ensemble without its password on the network, also beside older servers. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
 import type { TestContext } from 'node:test';
+import { loadConfigFile } from '../../../node/common/config/load-config.ts';
 import { ACCEPTED } from '../../../node/common/formats/key-proof.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
+import { accessEnsemble } from '../../../node/tools/management/members/ensemble-state.ts';
 import { buildReleased, LAST_RELEASE, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { APACHE_SID, withSecuredMix } from '../../helpers/apache/secured-mixed.ts';
+import { LOGIN_MODULE } from '../../helpers/clients/login-client.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { awaitStatus, SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { LateBoard, namespacesSkipReason } from '../../helpers/net/late-boards.ts';
+import { secretFile, stageLines } from '../../helpers/servers/secured-ensemble.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const ALL = '10.99.0.1,10.99.0.2,10.99.0.3';
@@ -24,11 +29,13 @@ interopTest('the password of a closed ensemble never leaves a board', ['tcpdump'
   for (const board of [b, c]) await board.succeeds(invitation.join, /Joined/);
   await b.succeeds('config set maxClientCnxns=70', /is serving/);
   await a.succeeds('restart', /is serving/);
-  const login = `--login-file ${c.path('super-login')}`;
+  fs.renameSync(c.path('super-login'), c.path('copy'));
+  const login = `--login-file ${c.path('copy')}`;
   await c.succeeds(`cli --server 10.99.0.2 ${login} whoami`, /^super: /m);
   await c.succeeds('cli --server 10.99.0.1 whoami', /^super: /m);
   const backup = `backup ${c.dir} --url http://10.99.0.1:8080 ${login}`;
   await c.refuses(backup, ExitCode.invalidInvocation, /not sent to another machine/);
+  fs.renameSync(c.path('copy'), c.path('super-login'));
   await c.succeeds('leave --force', /has left/);
   await a.succeeds(`members remove 2 --force --server ${ALL}`);
   assert.ok((await finish()).includes(ACCEPTED), 'the logins were not recorded');
@@ -61,6 +68,36 @@ interopTest('nor does it during an upgrade with required logins', ['tcpdump'], a
   await c.succeeds(invitation.join, /Joined/);
   assert.doesNotMatch(await a.succeeds('restart', /is serving/), /interrupted/);
   assert.ok((await finish()).includes('zk-sasl-md5'), 'the logins were not recorded');
+});
+
+interopTest('root gets through a ZooKeeper server that requires SASL', ['zookeeper'], () => {
+  const users = `Server { ${LOGIN_MODULE} user_ana="secret"; };`;
+  const jaas = secretFile('users.jaas', users);
+  const common = ['sessionRequireClientSASLAuth=true'];
+  const provider = 'authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider';
+  const lines = {
+    apache: [...common, provider],
+    picket: [...common, ...stageLines('off'), `picket.sasl.jaasFile=${jaas}`],
+    apacheJaasFile: jaas,
+  };
+  return withSecuredMix(lines, async (picket, apache) => {
+    await apache.awaitServing();
+    const { config } = loadConfigFile(`${picket.server(0).dir}/zoo.cfg`);
+    const { clientPort } = apache.server(APACHE_SID);
+    const members = config.servers.flatMap((it) =>
+      it.sid === APACHE_SID ? { ...it, clientPort } : [],
+    );
+    const ensemble = await accessEnsemble({ config, command: 'restart' }, members);
+    const stat = await ensemble.withClient(undefined, async (client) => {
+      await client.create('/turn', '', { ephemeral: true });
+      return await client.stat('/turn');
+    });
+    assert.match(
+      stat?.ephemeralOwner ?? '',
+      /^0x0?1/,
+      'the session is not on the ZooKeeper server',
+    );
+  });
 });
 
 async function createLan(t: TestContext) {

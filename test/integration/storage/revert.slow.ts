@@ -300,14 +300,13 @@ describe('beside a running server', () => {
     assert.match(await succeed(...args), /Reverted 1 znode/);
   });
 
-  it('grants an anonymous revert nothing that another local client could use', async (t) => {
-    const login = path.join(path.dirname(config), 'super-login');
-    fs.renameSync(login, `${login}.off`);
-    t.after(() => fs.renameSync(`${login}.off`, login));
+  it('grants an anonymous revert nothing that another local client could use', async () => {
+    const withoutLogin = path.join(dir, 'anonymous.properties');
+    fs.writeFileSync(withoutLogin, 'zookeeper.sasl.client=false\n');
     for (const it of ['/nameless', '/nameless/child'])
       await client.create(it, '', { acl: acl('ip:10.0.0.1:cdrwa') });
     await deleteAll('/nameless');
-    await succeed('revert', '/nameless', '--yes');
+    await succeed('revert', '/nameless', '--yes', '--client-config', withoutLogin);
     const [last, created] = JSON.parse(await succeed('history', '/nameless', '--json'));
     assert.match(created.acl, /^ip:10.0.0.1:cdrwa,digest:picket-revert:[^,]+:cdwa$/);
     assert.equal(last.acl, 'ip:10.0.0.1:cdrwa');

@@ -1,13 +1,13 @@
 /** Downloads a backup with the AdminServer's `snapshot` command, from Picket or ZooKeeper. */
 import http, { type IncomingMessage } from 'node:http';
-import { isDeepStrictEqual } from 'node:util';
 import { connectTls, type TlsOptions } from '../../../client/session/tls-socket.ts';
 import { connectTcp } from '../../../common/names/resolver.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { isLoopback } from '../../../server/net/names.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { readLoginFile, readSuperLogin } from '../../management/connection/client-logins.ts';
+import { isSuperLogin } from '../../management/connection/board-access.ts';
+import { readLoginFile } from '../../management/connection/client-logins.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
 import { resolveClientTls } from '../../management/connection/target.ts';
 import {
@@ -31,7 +31,7 @@ export async function openHttpSource(
   const login = options.loginFile && readLoginFile('--login-file', options.loginFile, warn);
   const host = hostOf(url);
   if (login && tls === undefined && host !== 'localhost' && !isLoopback(host)) {
-    if (isDeepStrictEqual(login, readSuperLogin(options.config)))
+    if (isSuperLogin(options.config, login))
       throw new CommandError(
         "the super user's password is not sent to another machine without TLS",
         ExitCode.invalidInvocation,

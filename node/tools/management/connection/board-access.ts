@@ -1,6 +1,8 @@
 /** Reads the ports and credentials with which a command connects to the server on its own board. */
 import fs from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import type { HostPort } from '../../../client/session/connect-string.ts';
+import type { UserPassword } from '../../../client/session/login.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { readSasl, type SaslConfig } from '../../../common/config/keys/sasl-keys.ts';
 import { readTls, type TlsConfig } from '../../../common/config/keys/tls-keys.ts';
@@ -8,8 +10,9 @@ import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { Findings, Settings } from '../../../common/config/settings.ts';
 import { readTextFile, TextFileError } from '../../../common/config/text-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
+import { computeAuthDigest } from '../../../server/sessions/authentication.ts';
 import { CommandError } from '../command/command-error.ts';
-import { isReadable, secretFileOf } from './client-logins.ts';
+import { isReadable, readSuperLogin, secretFileOf } from './client-logins.ts';
 import { hasReserve } from './reserve.ts';
 
 export interface BoardAccess {
@@ -73,6 +76,17 @@ export function isBoardOwner(file: string): boolean {
     secretFileOf(file, 'super-login'),
   ];
   return hasReserve(settings.text('dataDir') ?? '') || secrets.some(isReadable);
+}
+
+/** Whether this board knows `login` as the super user's, from any file. */
+export function isSuperLogin(file: string, login: UserPassword): boolean {
+  const matchesDigest = attempt(() => {
+    const settings = readSettings(file);
+    const algorithm = settings.text('DigestAuthenticationProvider.digestAlg') ?? 'sha1';
+    const digest = computeAuthDigest(`${login.user}:${login.password}`, algorithm);
+    return digest === settings.text('DigestAuthenticationProvider.superDigest');
+  });
+  return matchesDigest || isDeepStrictEqual(login, readSuperLogin(file));
 }
 
 function readSettings(file: string): Settings {

@@ -38,7 +38,7 @@ export interface RootRequest {
   readonly isManaging: boolean;
   /** The user has named the servers, so they may be another ensemble's. */
   readonly isNamed: boolean;
-  /** The login in this board's `super-login`. */
+  /** The super user's login, if this board or an option has it. */
   readonly password: UserPassword | undefined;
   /** The user has named a SASL login. */
   readonly hasSaslOption: boolean | undefined;
@@ -69,7 +69,7 @@ export async function withRootAccess(target: Route, request: RootRequest): Promi
     // The running servers know of a closing that is in no file, and of newer members.
     const socket = local && hasReserve(dataDir) ? [{ ...local, dial: reserve }] : [];
     const view = await queryView([...socket, ...target.hosts.filter((it) => names.isMember(it))]);
-    if (!isWanted && Object(view).access !== 'closed') return target;
+    if (!isWanted && view?.access !== 'closed') return target;
     await names.learn(view?.boards ?? [], target.hosts);
   }
   const isOwnEnsemble = !mayBeForeign || target.hosts.some((it) => names.isMember(it));

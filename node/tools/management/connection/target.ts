@@ -5,7 +5,6 @@
 
 import fs from 'node:fs';
 import process from 'node:process';
-import { isDeepStrictEqual } from 'node:util';
 import {
   formatHostPort,
   type HostPort,
@@ -27,6 +26,7 @@ import {
   type BoardAccess,
   findSecureBoard,
   isBoardOwner,
+  isSuperLogin,
   readBoardAccess,
 } from './board-access.ts';
 import { isReadable, readJaasLogin, readLoginFile, readSuperLogin } from './client-logins.ts';
@@ -104,11 +104,12 @@ export async function resolveTarget(
   const dial = createDial({ tls, ...logins });
   const hosts = parseHosts(server).map((host) => ({ ...host, dial, isSecure }));
   const target = { server, hosts, dial, isSecure, logins };
-  if (!context.opensSession || hasOwnStores || !(isOwner || (isManaging && board))) return target;
-  const password = readSuperLogin(ownFile, given.digest ? undefined : warn);
-  // The super login as an option counts as none, so that it gets the same protection.
-  if (given.digest ? !isDeepStrictEqual(given.digest, password) : given.hasSaslOption)
-    return target;
+  // The super login is protected also if an option names it.
+  const isRoot = given.digest
+    ? isSuperLogin(ownFile, given.digest)
+    : !given.hasSaslOption && (isOwner || (isManaging && board !== undefined));
+  if (!isRoot || !context.opensSession || hasOwnStores) return target;
+  const password = given.digest ?? readSuperLogin(ownFile, warn);
   const { withRootAccess } = await import('./root-access.ts');
   const own = board ?? (await readBoardAccess(ownFile));
   const isNamed = givenHosts !== undefined && members === undefined;
