@@ -23,7 +23,7 @@ import { badArguments } from './arguments.ts';
 import { Connection } from './connection.ts';
 import { type Deadline, NO_DEADLINE } from './deadline.ts';
 import { isError, isPlainNoAuth, PicketError, withOutcome } from './errors.ts';
-import { requireParent, unmask, withAcls } from './parent-acls.ts';
+import { requireParent, sendMulti, unmask } from './parent-acls.ts';
 import { type Parent, type ParentPolicy, plainParents } from './parents.ts';
 import { nullIfMissing, readChildren } from './reads.ts';
 import { toStat } from './records.ts';
@@ -255,7 +255,7 @@ async function sendWithAncestors(
     ...ancestors.map((it) => createRequest(OpCode.create, it.path, '', it)),
     createRequest(OpCode.create, path, data, { flags, acl }),
   ];
-  const results = await client.multi(withAcls(ops, acls)).catch((error) => {
+  const results = await sendMulti(client, ops, acls).catch((error) => {
     // The index of an operation would mean nothing to the caller.
     throw error instanceof MultiError ? new ZooKeeperError(error.code, error.path) : error;
   });

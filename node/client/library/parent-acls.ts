@@ -9,13 +9,15 @@ import type { MultiOp } from '../../core/request/requests.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import { grantsDelete, isContenderAcl, isInherited } from '../../core/tree/acl/inheritance.ts';
 import { parentOf } from '../../core/tree/path.ts';
+import type { TxnResult } from '../../core/tree/txn-result.ts';
 import { hasCode, MultiError, ZooKeeperError } from '../session/client-error.ts';
+import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
 import type { Login } from './api.ts';
 import type { AclChange, ReaderCheck } from './readers.ts';
 import { nullIfMissing } from './reads.ts';
 
-/** Matches no znode that is new: -1 would match any. */
-const NO_VERSION = -2;
+/** It fails even if that znode exists: only the version -1 matches any. */
+const FAILING_CHECK: MultiOp = { type: OpCode.check, path: '/picket-no-parent', version: -2 };
 const MASKED_ACL = 'inheriting this ACL needs its admin permission; grant that, or give an ACL';
 
 /**
@@ -60,9 +62,19 @@ export function withAcls(ops: readonly MultiOp[], acls: readonly AclList[]): Mul
   return ops.map((op) => {
     const acl = changesAcl(op) ? acls[next++] : undefined;
     if (acl === undefined || !('acl' in op)) return op;
-    if (acl.length > 0) return { ...op, acl };
-    // The path of a sequential znode may end with a slash.
-    return { type: OpCode.check, path: op.path.replace(/(.)\/$/, '$1/0'), version: NO_VERSION };
+    return acl.length > 0 ? { ...op, acl } : FAILING_CHECK;
+  });
+}
+
+export async function sendMulti(
+  client: ZooKeeperClient,
+  ops: readonly MultiOp[],
+  acls: readonly AclList[],
+): Promise<TxnResult[]> {
+  const sent = withAcls(ops, acls);
+  return await client.multi(sent).catch((error) => {
+    if (!(error instanceof MultiError) || sent[error.index] !== FAILING_CHECK) throw error;
+    throw new MultiError(ErrorCode.noNode, ops[error.index]?.path, error.index, []);
   });
 }
 

@@ -22,7 +22,7 @@ import {
 import type { Connection } from './connection.ts';
 import { checkInsideChroot } from './create.ts';
 import { isError, PicketError } from './errors.ts';
-import { aclChangesOf, withAcls } from './parent-acls.ts';
+import { aclChangesOf, sendMulti } from './parent-acls.ts';
 import { HeldLock } from './recipes/held-lock.ts';
 import { KIND_RULES, toBytes, toCreateMode, toStat } from './records.ts';
 import type { Session } from './session.ts';
@@ -84,7 +84,7 @@ export class TransactionBuilder implements Transaction {
       const deadline = isGuarded ? connection.deadline(options) : connection.writeDeadline(options);
       const aclChanges = aclChangesOf(ops);
       const send = (client: ZooKeeperClient, _session: Session, acls: readonly AclList[]) =>
-        client.multi(withAcls(ops, acls));
+        sendMulti(client, ops, acls);
       const results = await connection.write(undefined, deadline, send, undefined, { aclChanges });
       return results.map(({ path, stat }, index) => ({
         path: path ?? ops[index]?.path ?? '',

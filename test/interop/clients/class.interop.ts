@@ -50,7 +50,7 @@ interopTest('groups keep to their subtrees', ['kazoo', 'curator', 'zookeeper'], 
   const value = '/curator/data/value';
   const own = ['create /zkcli/data', 'create /zkcli/data/value mine', 'get /zkcli/data/value'];
   const foreign = [`get ${value}`, `set ${value} x`, `delete ${value}`, 'create /curator/x'];
-  const quotas = ['delquota /zkcli', 'setquota -N 1 /curator'];
+  const quotas = ['delquota /zkcli', 'setquota -N 1000 /zkcli'];
   const lines = [`addauth digest ${loginOf('zkcli')}`, ...own, ...foreign, ...quotas];
   const input = `${lines.join('\n')}\n`;
   const zkCli = await runPicket([...ZKCLI_JAVA_ARGS, '-server', servers], {

@@ -9,6 +9,7 @@
  * - `setAcl -R`: zkCli prints the errors of individual znodes without line ends.
  * - A rejected `addauth`: zkCli prints only the event; Picket reports an error and sets the status.
  * - zkCli ignores the arguments of `whoami -x`, and needs a connection for `version`.
+ * - `create` without an ACL, below a parent in which not everyone may create: Picket inherits.
  * - `deleteall /`: zkCli fails on /zookeeper; Picket deletes everything else.
  * - With a chroot, zkCli prints `Created ` for `create /`, and includes the chroot in
  *   getEphemerals.
@@ -49,6 +50,11 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     reason: 'Picket prints a hint for unquoted data with spaces',
     pattern: /^.* Put data with spaces in straight quotes: .*\n/gm,
+    replacement: '',
+  },
+  {
+    reason: 'Picket does not repeat a malformed ACL, which may be part of a secret value',
+    pattern: /^.* (?=does not have the form scheme:id:perm$)/gm,
     replacement: '',
   },
   {

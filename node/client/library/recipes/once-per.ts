@@ -18,7 +18,7 @@ import type { OncePerOptions } from '../api.ts';
 import type { Connection } from '../connection.ts';
 import type { Deadline } from '../deadline.ts';
 import { isError, PicketError } from '../errors.ts';
-import { aclChangesOf, withAcls } from '../parent-acls.ts';
+import { aclChangesOf, sendMulti } from '../parent-acls.ts';
 import { readZnode } from '../reads.ts';
 import { toBytes } from '../records.ts';
 import type { HeldLock } from './held-lock.ts';
@@ -140,15 +140,9 @@ class Attempt implements WaitCondition {
     // The guard keeps out other writers, so the request is safe to repeat after a lost reply.
     const guard = { type: OpCode.check, path: lock.path, version: -1 };
     const ops = [guard, write];
-    await connection.read(
-      path,
-      deadline,
-      (it, _, acls) => it.multi(withAcls(ops, acls)),
-      undefined,
-      {
-        aclChanges: aclChangesOf(ops),
-      },
-    );
+    await connection.read(path, deadline, (it, _, acls) => sendMulti(it, ops, acls), undefined, {
+      aclChanges: aclChangesOf(ops),
+    });
   }
 
   /** Like `nextEnd`, but null only if the last claim is this call's own. */

@@ -20,7 +20,7 @@ import type { Connection } from '../connection.ts';
 import { createZnode, retryCleanup } from '../create.ts';
 import { awaitBriefly, type Deadline, NO_DEADLINE, until } from '../deadline.ts';
 import { isError, PicketError, withCallerStack, withOutcome } from '../errors.ts';
-import { aclChangesOf, withAcls } from '../parent-acls.ts';
+import { aclChangesOf, sendMulti } from '../parent-acls.ts';
 import type { ParentPolicy } from '../parents.ts';
 import { afterSync, nullIfMissing } from '../reads.ts';
 import type { Session } from '../session.ts';
@@ -232,15 +232,9 @@ export class EphemeralRegistration<T> implements Registration<T> {
         { type: OpCode.delete, path, version: stat.version },
         createRequest(OpCode.create, path, data, { flags, acl }),
       ];
-      await connection.write(
-        path,
-        deadline,
-        (it, _, acls) => it.multi(withAcls(ops, acls)),
-        session,
-        {
-          aclChanges: aclChangesOf(ops),
-        },
-      );
+      await connection.write(path, deadline, (it, _, acls) => sendMulti(it, ops, acls), session, {
+        aclChanges: aclChangesOf(ops),
+      });
     }
     this.storedData = data;
     this.owners.clear();

@@ -146,18 +146,19 @@ async function inherit(
 ): Promise<string> {
   // The client rejects such a path itself.
   if (validatePath(path, isSequential) !== null) return await create(OPEN_ACL_UNSAFE);
+  let obstacle: number = ErrorCode.noAuth;
   const parentAcl = await Promise.all([client.sync('/'), client.getParentAcl(path)]).then(
     ([, { acl }]) => acl,
     (error) => {
-      if (hasCode(error, ErrorCode.noAuth)) return null;
-      const isAboutPath = error instanceof ZooKeeperError && error.path !== undefined;
-      throw isAboutPath ? new ZooKeeperError(error.code, path) : error;
+      if (!(error instanceof ZooKeeperError)) throw error;
+      obstacle = error.code;
+      return null;
     },
   );
   if (parentAcl !== null && !isPrivate(parentAcl)) return await create(OPEN_ACL_UNSAFE);
-  // Only a leader can copy what this client may not see, and an older one refuses the placeholder.
+  // Only a leader can copy what this client cannot see, and an older one refuses the placeholder.
   return await create((parentAcl && unmask(parentAcl, [])) ?? INHERITED_ACL).catch((error) => {
-    throw hasCode(error, ErrorCode.invalidAcl) ? new ZooKeeperError(ErrorCode.noAuth, path) : error;
+    throw hasCode(error, ErrorCode.invalidAcl) ? new ZooKeeperError(obstacle, path) : error;
   });
 }
 
