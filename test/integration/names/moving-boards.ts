@@ -12,6 +12,8 @@ import { STABLE_LEADER } from '../../helpers/servers/picket.ts';
 
 export type MovingBoard = Awaited<ReturnType<typeof createBoard>>;
 
+const LOCK_TIMEOUT_SECONDS = 30;
+
 export async function formThreeBoards(t: TestContext) {
   const network = await createHomeNetwork(t, 3);
   await startDns(network(1));
@@ -72,4 +74,16 @@ export async function moveAll(boards: readonly MovingBoard[], addresses: readonl
     }),
   );
   await boards[1]?.net.awaitOutput(['status'], /No leader/);
+}
+
+/** Takes a lock. The result checks that it outlasts its session's timeout, and releases it. */
+export async function holdLock(board: MovingBoard, servers: string): Promise<() => Promise<void>> {
+  const script = `echo held; read go; sleep ${LOCK_TIMEOUT_SECONDS + 1}`;
+  const line = `lock /lock --session-timeout ${LOCK_TIMEOUT_SECONDS}s --server ${servers} -- sh -c`;
+  const holder = board.launch([...line.split(' '), script]);
+  await holder.waitFor(/held/);
+  return async () => {
+    holder.write('\n');
+    await holder.awaitSuccess();
+  };
 }

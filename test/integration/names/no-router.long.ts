@@ -9,7 +9,7 @@ import { skipWithoutHomeNetwork, startFailingDns } from '../../helpers/net/home-
 import { AVAHI, LateBoard } from '../../helpers/net/late-boards.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
-import { formThreeBoards, type MovingBoard } from './moving-boards.ts';
+import { formThreeBoards, holdLock, type MovingBoard } from './moving-boards.ts';
 
 const skip = skipWithoutHomeNetwork || softwareMissing(['networkManager']);
 /** Keeps NetworkManager from this machine's files. With a read-only /sys, it needs no udev. */
@@ -50,7 +50,16 @@ test('the boards return from a blackout, but the router does not', { skip }, asy
     assert.ok(!(await examine(two)).some(({ code }) => code === 'no-address'));
   });
 
+  await t.test('a program keeps its lock at link-local addresses, without its server', async () => {
+    const assertKept = await holdLock(two, 'board2.local');
+    await two.server?.stop();
+    await assertKept();
+    two.startServer();
+    await two.awaitHealthy();
+  });
+
   await t.test('the ensemble keeps working when the router returns', async (t) => {
+    const assertKept = await holdLock(two, 'board1.local,board3.local --no-learn-servers');
     const router = await LateBoard.create(one.net);
     t.after(() => router.remove());
     await router.assignAddresses(9);
@@ -63,6 +72,7 @@ test('the boards return from a blackout, but the router does not', { skip }, asy
     await two.awaitHealthy();
     await two.restart();
     await two.awaitHealthy();
+    await assertKept();
   });
 });
 
