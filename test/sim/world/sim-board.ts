@@ -155,6 +155,7 @@ export class SimBoard {
         ),
         clock: this.clock,
         network: network.of(this.host),
+        ownAddresses: () => [this.host.address],
         newSeed: () => prng.next(),
         ...(this.options.isWithoutKey === true ? {} : { clusterKey: CLUSTER_KEY }),
         ...(stats && { stats: () => stats }),
