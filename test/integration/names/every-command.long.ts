@@ -8,7 +8,8 @@ import { ALL_NAMES, formHomeEnsemble } from './home-ensemble.ts';
 const { impaired, notAsked, notRecovered, rejected } = ExitCode;
 
 test('commands work around unplugged boards', { skip }, async (t) => {
-  const { board, unplug } = await formHomeEnsemble(t, 'picket.mqtt.url=mqtt://board4.local');
+  const mqtt = ['picket.mqtt.url=mqtt://board4.local', 'picket.mqtt.public=true'];
+  const { board, unplug } = await formHomeEnsemble(t, ...mqtt);
   const own = board(3);
   const brokerFile = board(4).path('mosquitto.conf');
   await board(4).net.sh(`printf 'listener 1883\nallow_anonymous true\n' >${brokerFile}`);
