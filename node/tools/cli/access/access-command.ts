@@ -1,5 +1,5 @@
 /** `picket access`, `access close` and `access open`. */
-import { boardCommand, settingRemedy } from '../../../common/config/remedies.ts';
+import { settingRemedy } from '../../../common/config/remedies.ts';
 import { EMPTY_ACCESS } from '../../../common/formats/access-document.ts';
 import { formatServers } from '../../../core/boards/domains.ts';
 import { pluralize } from '../../../core/quantities.ts';
@@ -9,7 +9,6 @@ import type { SurveyedMember } from '../../management/access/access-survey.ts';
 import { listUsers } from '../../management/access/stored-users.ts';
 import { refuseOpenBridge } from '../../management/checks/open-broker.ts';
 import { CommandError } from '../../management/command/command-error.ts';
-import { poll } from '../../management/command/poll.ts';
 import {
   type AccessOptions,
   type AccessRun,
@@ -23,7 +22,6 @@ export interface CloseOptions extends AccessOptions {
   readonly reset?: boolean;
 }
 
-const RECORD_MS = 15_000;
 const ADMITTED = 'It admits its own boards, allowed addresses and users.';
 const ANYONE = 'It admits any machine that reaches it.';
 const LOGIN_REQUIRED = 'Logins are required, so it admits only users and trusted certificates.';
@@ -104,7 +102,9 @@ async function close(run: AccessRun): Promise<Outcome> {
     };
   survey.refuseOldMembers('that the ensemble is closed');
   await checkBrokers(run);
-  const unrecorded = await recordBoards(run);
+  // Otherwise, closing would refuse the boards' own programs for a moment.
+  const unrecorded = await run.recordBoards();
+  await survey.awaitChange(store.zxid);
   const cutOff = listClients(survey, (it) => !it.isAdmittedIfClosed);
   const keep = run.command(`allow ${cutOff.map(({ address }) => address).join(' ')}`);
   const preview = [
@@ -117,7 +117,7 @@ async function close(run: AccessRun): Promise<Outcome> {
         ]),
     'Other machines that connect only at times, as for cron jobs, monitoring or the web UI, also ' +
       'need an entry or a login.',
-    ...run.unansweredLines('its clients and its MQTT settings are unknown'),
+    ...run.unansweredLines('the clients and MQTT settings there are unknown'),
   ];
   if (unrecorded.length > 0)
     preview.push(
@@ -148,26 +148,6 @@ async function reset(run: AccessRun): Promise<Outcome> {
     lines: ['The lists are empty, and the ensemble is closed.'],
     json: { changed, mode: 'closed' },
   };
-}
-
-/** Waits until closing would refuse no serving board. Returns the members without a record. */
-async function recordBoards({ store, survey, board }: AccessRun): Promise<number[]> {
-  await store.createIfMissing();
-  let missing: readonly SurveyedMember[] = [];
-  const isComplete = await poll(RECORD_MS, async () => {
-    const recorded = await store.readBoardAddresses();
-    missing = survey.members.filter(({ sid }) => !recorded.some((it) => it.sid === sid));
-    return !missing.some(({ isServing }) => isServing);
-  });
-  const sids = missing.map(({ sid }) => sid);
-  if (!isComplete)
-    throw new CommandError(
-      `the ensemble stays open, because it lacks the addresses of ${formatServers(sids)}`,
-      ExitCode.rejected,
-      `Check their versions with ${boardCommand(board, 'doctor')}`,
-    );
-  await survey.awaitChange(store.zxid);
-  return sids;
 }
 
 /** Any member may become the leader, and then runs its own bridge. */

@@ -15,6 +15,7 @@ import { AccessSurvey } from '../../management/access/access-survey.ts';
 import { LocalBoard } from '../../management/board/local-board.ts';
 import { askYesOrNo } from '../../management/command/ask.ts';
 import { CommandError } from '../../management/command/command-error.ts';
+import { poll } from '../../management/command/poll.ts';
 import { notify, print } from '../../management/command/report.ts';
 import { runTool } from '../../management/command/tool-errors.ts';
 import { toFailure } from '../../management/connection/failure.ts';
@@ -35,6 +36,8 @@ export interface Outcome {
 }
 
 export type AccessWork = (run: AccessRun) => Promise<Outcome>;
+
+const RECORD_MS = 10_000;
 
 /** `prepare` checks the input before a session is opened. */
 export function runAccessCommand(
@@ -87,8 +90,11 @@ export class AccessRun {
     ifInvalid?: AccessDocument,
   ): Promise<AccessChange> {
     const { dryRun } = this.options;
-    const check = (change: AccessChange): void => {
-      if (!onlyDeletes(change)) this.survey.refuseOldMembers('this change');
+    const check = async (change: AccessChange): Promise<void> => {
+      if (onlyDeletes(change)) return;
+      this.survey.refuseOldMembers('this change');
+      const isUnknown = this.survey.members.some(({ isServing, view }) => isServing && !view);
+      if (isUnknown && !dryRun) await this.recordBoards();
     };
     const change = await this.store.update(edit, { dryRun, ifInvalid, check });
     this.hasWritten ||= change.changed && !dryRun;
@@ -102,6 +108,28 @@ export class AccessRun {
     if (!isReachable || this.options.dryRun || survey.members.some((it) => it.oldSoftware)) return;
     await store.createIfMissing();
     await survey.awaitChange(store.zxid);
+  }
+
+  /**
+   * Waits until every serving member has reported its addresses, which only those do that honor
+   * the document. Returns the other members that have no record.
+   */
+  async recordBoards(): Promise<number[]> {
+    const { store, survey } = this;
+    await store.createIfMissing();
+    let missing = survey.members;
+    const isComplete = await poll(RECORD_MS, async () => {
+      const recorded = await store.readBoardAddresses();
+      missing = survey.members.filter(({ sid }) => !recorded.some((it) => it.sid === sid));
+      return !missing.some(({ isServing }) => isServing);
+    });
+    const sids = missing.map(({ sid }) => sid);
+    if (isComplete) return sids;
+    throw new CommandError(
+      `nothing was changed, because the leader lacks the addresses of ${formatServers(sids)}`,
+      ExitCode.rejected,
+      `Every member must run this version; check with ${this.command('doctor')} on each board`,
+    );
   }
 
   /** Names the members whose `subject` is missing. */

@@ -86,7 +86,7 @@ export function runRemove(name: string, options: UserOptions): Promise<number> {
     const isLast = existed && listUsers(after, jaasUsers).length === 0;
     const lines = [
       existed ? `Removed the user ${name}. Its znodes stay.` : `Found no user ${name}.`,
-      survey.silentSids().length > 0 && `No JAAS file can admit ${name} from now on.`,
+      survey.silentSids().length > 0 && 'That name is now refused even if a JAAS file has it.',
       sids.length > 0 && `Its entry in the JAAS file of ${formatServers(sids)} has no effect.`,
       isLast && run.requiresLogin && 'That was the last user, and logins are required.',
     ].filter((it) => it !== false);

@@ -33,7 +33,7 @@ export interface UpdateOptions {
   readonly ifInvalid?: AccessDocument | undefined;
   readonly createsIfMissing?: boolean;
   /** Runs before each write, and may throw to prevent it. */
-  readonly check?: (change: AccessChange) => void;
+  readonly check?: (change: AccessChange) => Promise<void>;
 }
 
 /** Every server parses the whole document after each change. */
@@ -109,7 +109,7 @@ export class AccessStore {
       const change = { before, after, changed: needsWrite || !isDeepStrictEqual(before, after) };
       if (!change.changed) return { ...(unanswered?.change ?? change), after };
       checkSize(change);
-      check?.(change);
+      await check?.(change);
       if (dryRun) return change;
       try {
         this.zxid = (await this.write(encodeDocument(after), version)).mzxid;
