@@ -15,7 +15,8 @@ import { ClientServiceHarness, OPEN } from '../../../helpers/clients/client-benc
 const SUPER = 'super:secret';
 
 function setUp() {
-  const superDigest = `DigestAuthenticationProvider.superDigest=${computeAuthDigest(SUPER, 'sha1')}`;
+  const digest = computeAuthDigest(SUPER, 'sha1');
+  const superDigest = `DigestAuthenticationProvider.superDigest=${digest}`;
   const bench = new ClientServiceHarness(['skipACL=yes', superDigest]);
   const client = bench.client();
   const create = (path: string): void => {
