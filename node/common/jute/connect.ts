@@ -12,8 +12,9 @@ import { JuteWriter } from './writer.ts';
 export const PASSWORD_BYTES = 16;
 /** "rply". It follows a request's last field, and replaces the response's protocol version. */
 const REPLAY_MARKER = 0x72706c79;
-/** "inhr". It follows the replay marker in a request, and the last field of a response. */
+/** "inhr". It follows the replay marker in a request. A response combines both by XOR. */
 const INHERITANCE_MARKER = 0x696e6872;
+const BOTH_MARKERS = REPLAY_MARKER ^ INHERITANCE_MARKER;
 /** Leaves space for the markers of later versions. */
 const MARKERS_MAX = 16;
 
@@ -95,10 +96,10 @@ export function encodeConnectRequest(request: ConnectRequest): Buffer {
 export function encodeConnectResponse(response: ConnectResponse): Buffer {
   const writer = new JuteWriter(64);
   const start = writer.reserveInt();
-  writer.int(response.canReplay ? REPLAY_MARKER : 0);
+  const replay = response.canReplay ? REPLAY_MARKER : 0;
+  writer.int(replay ^ (response.inheritsAcls ? INHERITANCE_MARKER : 0));
   writer.int(response.timeoutMs).session(response.session).buffer(response.password);
   if (response.hasReadOnly) writer.boolean(response.readOnly);
-  if (response.inheritsAcls) writer.int(INHERITANCE_MARKER);
   if (response.refusal) writeRefusalBody(writer, response.refusal);
   return writer.patchInt(start, writer.length - 4).take();
 }
@@ -118,16 +119,14 @@ export function encodeConnectRefusal(hasReadOnly: boolean, readOnly = false): Bu
 /** Decodes a frame without its length prefix. The password is not copied. Throws JuteError. */
 export function decodeConnectResponse(frame: Buffer): ConnectResponse {
   const reader = new JuteReader(frame);
-  const canReplay = reader.int() === REPLAY_MARKER;
+  const version = reader.int();
+  const canReplay = version === REPLAY_MARKER || version === BOTH_MARKERS;
+  const inheritsAcls = version === INHERITANCE_MARKER || version === BOTH_MARKERS;
   const timeoutMs = reader.int();
   const session = reader.session();
   const password = reader.bufferOrNull();
   const hasReadOnly = reader.remaining > 0;
   const readOnly = hasReadOnly && reader.boolean();
-  const { remaining } = reader;
-  const inheritsAcls =
-    remaining >= 4 && frame.readInt32BE(frame.length - remaining) === INHERITANCE_MARKER;
-  if (inheritsAcls) reader.int();
   const refusal = readRefusal(reader);
   reader.finish('ConnectResponse');
   const extensions = {
