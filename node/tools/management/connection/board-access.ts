@@ -40,9 +40,9 @@ export function boardAccessOf(config: PeerConfig): BoardAccess {
 
 /**
  * Reads only the keys that a client needs, because other keys may name files that this user cannot
- * read. Throws CommandError.
+ * read. Without `needsPort`, a port in a server line may be missing. Throws CommandError.
  */
-export async function readBoardAccess(file: string): Promise<BoardAccess> {
+export async function readBoardAccess(file: string, needsPort = true): Promise<BoardAccess> {
   const settings = readSettings(file);
   const address = (key: string): HostPort | undefined =>
     localAddress(settings.text(`${key}Address`), Number(settings.text(key)));
@@ -50,7 +50,11 @@ export async function readBoardAccess(file: string): Promise<BoardAccess> {
   const mayHavePortInServerLine = [...settings.entries()].some(
     ([key, { value }]) => key === 'dynamicConfigFile' || (/^server\./.test(key) && /;/.test(value)),
   );
-  if (plain === undefined && mayHavePortInServerLine) return await loadBoardAccess(file);
+  if (plain === undefined && mayHavePortInServerLine) {
+    const loaded = loadBoardAccess(file);
+    const board = await (needsPort ? loaded : loaded.catch(() => undefined));
+    if (board !== undefined) return board;
+  }
   const secure = address('secureClientPort');
   const [tls, sasl] = [readTls(settings, 'ssl.'), readSasl(settings)];
   return { file, plain, secure, tls, sasl, dataDir: settings.text('dataDir') ?? '' };

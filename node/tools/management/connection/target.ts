@@ -111,7 +111,8 @@ export async function resolveTarget(
   if (!isRoot || !context.opensSession || hasOwnStores) return target;
   const password = given.digest ?? readSuperLogin(ownFile, warn);
   const { withRootAccess } = await import('./root-access.ts');
-  const own = board ?? (await readBoardAccess(ownFile));
+  // An error in a zoo.cfg that the user has not named must not stop the command.
+  const own = board ?? (await readBoardAccess(ownFile, false));
   const isNamed = givenHosts !== undefined && members === undefined;
   const { hasSaslOption } = given;
   const request = { board: own, tls, isManaging, isNamed, members, password, hasSaslOption, warn };
