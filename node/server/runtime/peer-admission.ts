@@ -64,7 +64,7 @@ export class PeerAdmission implements ElectionAdmission {
     );
   }
 
-  /** An undecided server may be joining ZooKeeper servers, which have no incarnation id. */
+  /** An undecided server may be joining ZooKeeper or 0.8.0, which take no part in the proof. */
   get needsProof(): boolean {
     return this.options.access.isClosed;
   }

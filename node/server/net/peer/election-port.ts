@@ -438,10 +438,11 @@ export class ElectionPort {
     }
     const { onEnsembleProbe } = this.options.handlers;
     const isStranger = admission?.isStranger(socket) === true;
+    const needsProof = isStranger && admission?.needsProof === true;
     if (onEnsembleProbe !== undefined && isEnsembleProbe(message))
-      return onEnsembleProbe(socket, isStranger);
+      return onEnsembleProbe(socket, needsProof);
     if (boot !== undefined && isProbe(message)) {
-      socket.write(encodeProbeResponse(isStranger ? maskIncarnation(boot) : boot));
+      socket.write(encodeProbeResponse(needsProof ? maskIncarnation(boot) : boot));
       socket.once(
         'close',
         this.timers.after(this.options.cnxTimeoutMs, () => socket.destroy()),
@@ -475,7 +476,6 @@ export class ElectionPort {
         return;
       }
       const port = addresses[0]?.port ?? address.port;
-      const needsProof = isStranger && admission?.needsProof === true;
       if (needsProof || port !== address.port || !this.identity.isExpected(sid, remoteAddress)) {
         const from = formatAddress(unmapIpv4(remoteAddress), port);
         this.admitClaimant(
