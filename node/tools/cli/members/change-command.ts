@@ -175,9 +175,11 @@ function explainDenial(error: unknown, site: Site | undefined): never {
     throw new CommandError(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
   }
   if (!isError(error, 'NoAuth')) throw error;
-  const login = ', or log in as the super user, with --login-file, --sasl-file or --cert-file';
-  const isManual = (site?.installation ?? 'manual') === 'manual';
-  const remedy = `run this command with sudo on a member${isManual ? login : ', without login options'}`;
+  const login =
+    (site?.installation ?? 'manual') === 'manual'
+      ? 'or log in as the super user, with --login-file, --sasl-file or --cert-file'
+      : 'without login options';
+  const remedy = `run this command with sudo on a member, ${login}`;
   throw new CommandError(`this login may not change the members; ${remedy}`, ExitCode.denied);
 }
 

@@ -51,7 +51,7 @@ import { runTool } from '../../management/command/tool-errors.ts';
 import { boardAccessOf } from '../../management/connection/board-access.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
 import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
-import { accessLines } from '../backup/access-text.ts';
+import { accessLines } from './access-text.ts';
 import {
   applyToData,
   areMembersInJournal,
