@@ -48,6 +48,10 @@ print_config() {
   echo "standaloneEnabled=${ZOO_STANDALONE_ENABLED:-true}"
   echo "admin.enableServer=${ZOO_ADMINSERVER_ENABLED:-true}"
   [[ ${ZOO_CFG_EXTRA:-} == *picket.access=* ]] || echo "picket.access=${PICKET_ACCESS:-new}"
+  # Rootless podman forwards a published port from the container's own address.
+  if ! grep -qs 4294967295 /proc/self/uid_map; then
+    [[ ${ZOO_CFG_EXTRA:-} == *.ownAddresses=* ]] || echo picket.access.ownAddresses=false
+  fi
   # shellcheck disable=SC2086
   printf '%s\n' ${ZOO_SERVERS:-'server.1=localhost:2888:3888;2181'} \
     ${ZOO_4LW_COMMANDS_WHITELIST:+"4lw.commands.whitelist=$ZOO_4LW_COMMANDS_WHITELIST"} \

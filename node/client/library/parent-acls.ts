@@ -1,5 +1,5 @@
 /**
- * Replaces the placeholder for the parent's ACL, for a leader that cannot. The request queue holds
+ * Resolves an `inherit` ACL to the parent's, for a leader that cannot. The request queue holds
  * back later requests meanwhile, so the order of calls is the same with every leader.
  */
 

@@ -52,7 +52,7 @@ interface Call {
   isResent?: true;
   /** `undecided`: the result of the check depends on an earlier request that was not sent yet. */
   readerCheck: 'due' | 'undecided' | 'passed';
-  /** Set once the client itself has replaced the placeholders for the parents' ACLs. */
+  /** Set once the client itself has resolved its `inherit` ACLs. */
   acls?: readonly AclList[] | undefined;
 }
 

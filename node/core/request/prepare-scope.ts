@@ -153,7 +153,7 @@ export class PrepareScope {
     return this.isClosed && !isSuperUser(this.context.ids);
   }
 
-  /** The ACL of a new znode, given the placeholder or the fixed ACL of its request. */
+  /** The ACL of a new znode, given the `inherit` or the fixed ACL of its request. */
   childAcl(requested: AclList, parentAcl: AclList): AclList | ErrorCode {
     const isAsked = isInherited(requested);
     if (parentAcl === OPEN_ACL_UNSAFE || parentAcl.length === 0)
@@ -167,7 +167,7 @@ export class PrepareScope {
     const mayRead = (granted & Perms.read) !== 0;
     if (isContenderAcl(requested) && granted !== Perms.all && !(mayRead && grantsDelete(parentAcl)))
       return ErrorCode.noAuth;
-    // The open ACL promised its creator everything. The placeholder promises the parent's ACL, which
+    // The open ACL promised its creator everything. `inherit` promises the parent's ACL, which
     // is all that a client could copy from another server, unless that hides the creator's own znode.
     const isEnough = isAsked ? mayRead : granted === Perms.all;
     const acl = isEnough ? parentAcl : withCreator(parentAcl, ids, granted);

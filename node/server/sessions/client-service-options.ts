@@ -19,7 +19,7 @@ import { outstandingShare } from './limits/admission.ts';
 
 export interface ClientServiceOptions
   extends AuthenticationOptions,
-    Pick<AccessOptions, 'ownAddresses'> {
+    Pick<AccessOptions, 'ownAddresses' | 'trustsOwnAddresses'> {
   readonly sid: number;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
@@ -66,6 +66,7 @@ export function buildClientOptions(config: PeerConfig, participants: number): Fr
     frameBytesMax: config.juteMaxBufferBytes,
     skipAcl: config.skipAcl,
     logins: config.logins,
+    trustsOwnAddresses: config.keys['picket.access.ownAddresses'],
     // Before cluster TLS reaches the stage `require`, other servers may be unable to verify a
     // session password that is derived from the cluster key (see passwords.ts).
     createsKeyedSessions: config.clusterTls === 'require',

@@ -217,7 +217,7 @@ export class ClientServiceHarness {
       lastLogged: () => this.lastLogged,
       clock: this.clock,
       log: quietLog,
-      ownAddresses: () => [],
+      ownAddresses: () => [`10.0.0.${sid}`],
     });
     this.clients.begin(this.upstream, this.epoch);
     this.apply(NO_SESSION, 0, {

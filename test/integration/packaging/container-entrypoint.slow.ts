@@ -112,7 +112,7 @@ describe("the container's entry point", { skip }, () => {
       const { write, start } = createContainer();
       if (mounted !== undefined) write('conf/zoo.cfg', mounted);
       const { stdout, stderr } = start(env, ['cat', 'run/zoo.cfg']);
-      return `${stdout}${stderr}`.match(/^picket.access.*|PICKET_\w+ is ignored/gm);
+      return `${stdout}${stderr}`.match(/^picket.access(.founding)?=.*|PICKET_\w+ is ignored/gm);
     };
     assert.deepEqual(linesFor({ PICKET_ALLOW: 'subnet,10.0.0.5\r' }), [
       'picket.access=new',
@@ -123,6 +123,14 @@ describe("the container's entry point", { skip }, () => {
     assert.deepEqual(linesFor({ PICKET_ACCESS: 'closed' }, 'dataDir=/d\n'), [
       'PICKET_ACCESS is ignored',
     ]);
+  });
+
+  it("does not trust the container's own address under a rootless engine", (t) => {
+    if (spawnSync('unshare', ['-Ur', 'true']).status !== 0) return t.skip('needs user namespaces');
+    const { dir, start } = createContainer();
+    const rootless = `unshare -Ur ${SCRIPTS}/entrypoint.sh cat run/zoo.cfg`;
+    const { stdout } = start({}, ['sh', '-c', `rm ${dir}/conf/zoo.cfg && ${rootless}`]);
+    assert.equal(configOf(stdout).keys['picket.access.ownAddresses'], false);
   });
 
   it('refuses a broker without a login for a new ensemble, but never for one with data', () => {

@@ -5,7 +5,7 @@ import { withRollout } from '../../helpers/servers/rollout.ts';
 
 const skip = releaseSkipReason(LAST_RELEASE) ?? false;
 
-test('an upgrade, `require`, a new key and the way back to `off` lose nothing', { skip }, () =>
+test('an upgrade, `require`, a new key and the return to `off` lose nothing', { skip }, () =>
   withRollout({}, async (rollout) => {
     await rollout.moveThrough('accept', 'prefer', 'require');
     await rollout.cutPower();

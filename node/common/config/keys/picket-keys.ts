@@ -82,6 +82,7 @@ export const PICKET_KEYS = {
   }),
   'picket.access': choice('open', ACCESS_MODES, { traits: ['compared'] }),
   'picket.access.founding': parsed(undefined, format.parseNetworks, { traits: ['access'] }),
+  'picket.access.ownAddresses': boolean(true, LOCAL),
   'picket.sasl.jaasFile': file({ traits: ['perServer', 'access'] }),
 
   // Ensemble

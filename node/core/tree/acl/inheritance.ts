@@ -1,5 +1,5 @@
 /**
- * How a new znode takes its parent's ACL. A client asks for that with a placeholder ACL, and in a
+ * How a new znode takes its parent's ACL. A client asks for that with the scheme `inherit`, and in a
  * closed ensemble the open ACL below a private parent means the same.
  */
 import type { Ids } from '../../request/requests.ts';

@@ -27,6 +27,8 @@ export interface AccessOptions {
   readonly logins: LoginConfig;
   readonly clock: Clock;
   readonly log: Log;
+  /** `picket.access.ownAddresses`. */
+  readonly trustsOwnAddresses: boolean;
   /** This board's addresses. Default: those of its network interfaces. */
   readonly ownAddresses?: () => readonly string[];
 }
@@ -92,7 +94,9 @@ export class AccessControl {
   }
 
   isMemberAddress(address: string): boolean {
-    return this.memberAddresses.has(addressBits(address)) || this.isOwnAddress(address);
+    const bits = addressBits(address);
+    if (this.isOnInterface(bits)) return this.options.trustsOwnAddresses;
+    return this.memberAddresses.has(bits) || isInRanges(bits, LOOPBACK_RANGES);
   }
 
   /** Whether a client has `BOARDS_ID`. Until Picket's access is used, ids are ZooKeeper's. */
@@ -103,15 +107,8 @@ export class AccessControl {
 
   isOwnAddress(address: string): boolean {
     const bits = addressBits(address);
-    if (bits === null) return false;
-    if (isInRanges(bits, LOOPBACK_RANGES)) return true;
-    const { clock, ownAddresses = () => listInterfaces().map((it) => it.address) } = this.options;
-    const nowMs = clock.monotonicMs();
-    if (nowMs >= this.own.untilMs) {
-      const addresses = ownAddresses().map(addressBits);
-      this.own = { addresses, untilMs: nowMs + OWN_ADDRESSES_VALID_MS };
-    }
-    return this.own.addresses.includes(bits);
+    if (this.isOnInterface(bits)) return this.options.trustsOwnAddresses;
+    return isInRanges(bits, LOOPBACK_RANGES);
   }
 
   setJaasUsers(users: SaslUsers | null): void {
@@ -126,6 +123,18 @@ export class AccessControl {
   onChange(listener: () => void): Cancel {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
+  }
+
+  /** False for loopback. */
+  private isOnInterface(bits: string | null): boolean {
+    if (bits === null || isInRanges(bits, LOOPBACK_RANGES)) return false;
+    const { clock, ownAddresses = () => listInterfaces().map((it) => it.address) } = this.options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs >= this.own.untilMs) {
+      const addresses = ownAddresses().map(addressBits);
+      this.own = { addresses, untilMs: nowMs + OWN_ADDRESSES_VALID_MS };
+    }
+    return this.own.addresses.includes(bits);
   }
 
   private load(): void {

@@ -156,7 +156,7 @@ async function inherit(
     },
   );
   if (parentAcl !== null && !isPrivate(parentAcl)) return await create(OPEN_ACL_UNSAFE);
-  // Only a leader can copy what this client cannot see, and an older one refuses the placeholder.
+  // Only a leader can copy what this client cannot see, and an older one refuses `inherit`.
   return await create((parentAcl && unmask(parentAcl, [])) ?? INHERITED_ACL).catch((error) => {
     throw hasCode(error, ErrorCode.invalidAcl) ? new ZooKeeperError(obstacle, path) : error;
   });

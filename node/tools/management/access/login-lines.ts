@@ -1,6 +1,6 @@
 /** Shows how each kind of client logs in as a user. */
 
-/** The lines have a placeholder instead of the password. */
+/** The lines do not contain the password. */
 export function loginLines(name: string): string[] {
   const login = `${name}:PASSWORD`;
   return [

@@ -1,4 +1,4 @@
-/** Private subtrees, /zookeeper and quotas in a closed ensemble, and the placeholder ACL. */
+/** Private subtrees, /zookeeper and quotas in a closed ensemble, and the `inherit` ACL. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
@@ -88,7 +88,7 @@ test('the creator keeps its access, by its safest id', () => {
   assert.deepEqual(childAcl(READ_ACL_UNSAFE, AS_SUPER.ids), READ_ACL_UNSAFE);
 });
 
-test('the placeholder inherits in an open ensemble too, and adds only a blind creator', () => {
+test('the inherit ACL works in an open ensemble too, and adds only a blind creator', () => {
   const inherit = (parent: AclList, ids: Ids, acl = INHERITED_ACL) =>
     childAcl(parent, ids, acl, new TreeDriver());
   const shared = [...ANNS, grant(ANYONE, Perms.create | Perms.read)];

@@ -24,6 +24,7 @@ function create(mode: string) {
       logins: config.logins,
       clock,
       log,
+      trustsOwnAddresses: true,
       ownAddresses: () => [],
     }),
     isUndecided: () => mode === 'new',

@@ -107,6 +107,14 @@ test('loopback, the members and the allowed networks are admitted, and nobody el
     assert.equal(isAdmitted(bench, address), false, address);
 });
 
+test("the board's own address is admitted, unless a port forwarder may use it", () => {
+  assert.equal(isAdmitted(new ClientServiceHarness(CLOSED), '10.0.0.1'), true);
+  const bench = new ClientServiceHarness([...CLOSED, 'picket.access.ownAddresses=false']);
+  const servers = [{ sid: 1, addresses: ['10.0.0.1'] }];
+  write(bench, BOARD_ADDRESSES_PATH, encodeDocument({ servers }));
+  assert.deepEqual([isAdmitted(bench, '10.0.0.1'), isAdmitted(bench, '::1')], [false, true]);
+});
+
 test('without the key or the record, everyone is admitted', () => {
   const bench = new ClientServiceHarness();
   store(bench, { allowed: ['10.1.0.0/16'] });

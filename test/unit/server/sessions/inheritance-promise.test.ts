@@ -1,4 +1,4 @@
-/** A client may send the placeholder ACL only while the leader of its connection resolves it. */
+/** A client may send the `inherit` ACL only while the leader of its connection resolves it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -46,7 +46,7 @@ function changeLeader(bench: ClientServiceHarness, lacksInheritance: boolean): v
   bench.connectLeader();
 }
 
-test('an older leader gets no request of a client that relies on the placeholder', () => {
+test('an older leader gets no request of a client that relies on inheritance', () => {
   const bench = new ClientServiceHarness();
   const [asking, older] = [connect(bench, true), connect(bench, false)];
   assert.deepEqual([asking.isPromised, older.isPromised], [true, false]);
