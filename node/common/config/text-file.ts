@@ -3,10 +3,11 @@
  * byte-order mark, and have any line endings. Only comments may be in another encoding.
  */
 import { isUtf8 } from 'node:buffer';
-import fs from 'node:fs';
 import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { errorCode } from '../../core/system-error.ts';
 
+/** The library includes this file, and importing the module would slow its start. */
+const fs = process.getBuiltinModule('node:fs');
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The file may be a secret, so this does not suggest changing its permissions. */
