@@ -1,6 +1,6 @@
 /**
- * How a new znode takes its parent's ACL. A client asks for that with the scheme `inherit`, and in a
- * closed ensemble the open ACL below a private parent means the same.
+ * How a new znode takes its parent's ACL. A client asks for that with the scheme `inherit`, and
+ * in a closed ensemble the open ACL below a private parent means the same.
  */
 import type { Ids } from '../../request/requests.ts';
 import { type AclList, type Id, Perms } from './acl.ts';
