@@ -15,7 +15,10 @@ export async function withInvitation(
 ): Promise<string> {
   const terminal = board.openTerminal(script);
   try {
-    const [command] = await terminal.waitFor(/echo \w+ \| sudo picket join \S+(?=\s)/, WAIT_MS);
+    const [command] = await terminal.waitFor(
+      /(?:echo \w+ \| )?sudo picket join \S+(?=\s)/,
+      WAIT_MS,
+    );
     await work(command);
   } finally {
     await interrupt(terminal);

@@ -13,8 +13,8 @@ import { tempDir } from '../system/temp-dir.ts';
 import { assertExit } from './recover-command.ts';
 import { type RunOptions, startPicket } from './run-picket.ts';
 
-/** The command that `init` and `invite` print, up to the host. */
-export const INVITATION = /echo (\w{32}) \| .* join (\S+)(?=\s)/;
+/** What `init` and `invite` print, up to the host. Releases before 0.9.0 print HOST/SECRET. */
+const INVITATION = /echo (\w{32}) \| .* join (\S+)(?=\s)|join (\S+)\/(\w{32})/;
 
 export class SetupBoard {
   readonly dir = tempDir();
@@ -125,7 +125,8 @@ export class SetupBoard {
   /** Runs `init` or `invite` until it prints the command `join`. */
   async invite(line = 'invite', options?: RunOptions) {
     const program = this.start(`${line} --port ${await claimPorts(1)}`, options);
-    const [printed, secret = '', host = ''] = await program.waitFor(INVITATION);
+    const [printed, ...groups] = await program.waitFor(INVITATION);
+    const [secret = groups[3] ?? '', host = groups[2] ?? ''] = groups;
     // As one line without a shell, the secret can only be an argument.
     return { program, printed, join: `join ${host}/${secret}`, host, secret };
   }
