@@ -177,7 +177,10 @@ export class PrepareScope {
 
   /** Returns the ACL to store for the one that the client sent, or an error code. */
   fixAcl(acl: AclList | null): AclList | ErrorCode {
-    const fixed = fixupAcl(acl, this.context.ids, this.aclBytesLeft, this.options.aclSchemes);
+    const { ids } = this.context;
+    const isCreatorAcl = acl?.some(({ id }) => id.scheme === 'auth') === true;
+    const named = isCreatorAcl && this.isClosed ? withoutUserDigests(ids) : ids;
+    const fixed = fixupAcl(acl, named, this.aclBytesLeft, this.options.aclSchemes);
     if (typeof fixed !== 'number') this.aclBytesLeft -= aclBytes(fixed);
     return fixed;
   }
@@ -214,6 +217,12 @@ export class PrepareScope {
   private get sizes(): TxnSizes {
     return this.options.sizes ?? LIMITS;
   }
+}
+
+/** An ACL with a user's `digest` id would outlast the removal of that user or password. */
+function withoutUserDigests(ids: Ids): Ids {
+  const isUser = (name: string) => ids.some(({ scheme, id }) => scheme === 'sasl' && id === name);
+  return ids.filter(({ scheme, id }) => scheme !== 'digest' || !isUser(id.split(':', 1)[0] ?? ''));
 }
 
 export function errorTxn(err: ErrorCode): ErrorTxn {

@@ -8,9 +8,12 @@
  * starting server, it replays the log to its end, because the files do not record which
  * transactions were committed.
  */
+
 import { printable } from '../../core/printable.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { SessionMap } from '../../core/session-id.ts';
+import { ACCESS_PATH, isAccessPath } from '../../core/tree/access-znodes.ts';
+import { BOARDS_ID } from '../../core/tree/acl/acl.ts';
 import { DataTree } from '../../core/tree/data-tree.ts';
 import { TreeImage } from '../../core/tree/tree-image.ts';
 import { isNext } from '../../core/zab/history.ts';
@@ -202,7 +205,7 @@ function deleteOrphanedEphemerals(tree: DataTree): string[] {
 }
 
 /** Schemes with which Picket can always authenticate a client. */
-const KNOWN_SCHEMES: ReadonlySet<string> = new Set(['world', 'digest', 'ip']);
+const KNOWN_SCHEMES: ReadonlySet<string> = new Set(['world', 'digest', 'ip', BOARDS_ID.scheme]);
 /** These schemes work only with a setting. */
 const SCHEME_SETTINGS: ReadonlyMap<string, string> = new Map([
   ['sasl', 'picket.sasl.jaasFile (Kerberos is not supported)'],
@@ -218,7 +221,7 @@ function collectAclWarnings(tree: DataTree, configuredSchemes: readonly string[]
   // was loaded with UNKNOWN_ACL, which grants nothing.
   for (const { path: znode, acl } of tree.all()) {
     if (acl.length === 0) warnings.push(`${znode} has no ACL: anyone can use it`);
-    else if (acl.every(({ perms }) => perms === 0)) {
+    else if (acl.every(({ perms }) => perms === 0) && !isAccessPath(znode)) {
       warnings.push(`${znode} has an ACL that grants nothing: only the super user can use it`);
     }
   }
@@ -231,6 +234,7 @@ function collectAclWarnings(tree: DataTree, configuredSchemes: readonly string[]
       hasOtherHash ||= NON_SHA1_LENGTHS.has(hash.length);
     }
   }
+  if (tree.get(ACCESS_PATH) !== undefined) unknownSchemes.delete('sasl');
   for (const [scheme, setting] of SCHEME_SETTINGS) {
     if (unknownSchemes.delete(scheme) && !configuredSchemes.includes(scheme))
       warnings.push(`some ACLs use ${scheme}: set ${setting}`);

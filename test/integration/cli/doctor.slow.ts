@@ -194,7 +194,7 @@ describe('picket doctor on an ensemble', () => {
     const { settings, refusals } = JSON.parse(text);
     const values = Object.entries(settings).filter(([key]) => !key.startsWith('server.'));
     for (const [key, value] of values) {
-      assert.match(`${value}`, /^(\d{1,8}|true|false|yes|(not )?set|off|require|sha1)$/, key);
+      assert.match(`${value}`, /^(\d{1,8}|true|false|yes|(not )?set|off|open|require|sha1)$/, key);
     }
     for (const refusal of refusals) assert.match(refusal, /^cannot connect to [\w ,.:;]+$/);
     assert.doesNotMatch(text, /picket-secrets|the cluster key called/);

@@ -16,7 +16,7 @@ import { killAll, Program } from '../../helpers/system/processes.ts';
 /** The session timeout and `syncLimit`. */
 const HOLD_MS = 2000;
 const SETTINGS = ['tickTime=200', 'initLimit=50', 'syncLimit=5', 'maxSessionTimeout=1000'];
-const ACCESS = /^access +open, unless .*\nusers +ana\nallowed +192.0.2.7$/m;
+const ACCESS = /^access +closed\nusers +ana\nallowed +192.0.2.7$/m;
 const PRINTED = / (restore --manage-services --join .* --yes)/;
 
 describe('--manage-services on boards that have joined', () => {
@@ -37,9 +37,8 @@ describe('--manage-services on boards that have joined', () => {
       systemds.set(board, systemd);
       board.options = { env: systemd.env };
     }
-    a.set('picket.access=closed');
     await (await form(a, b, c)).program.stop('SIGINT');
-    await a.succeeds('user add ana');
+    await a.succeeds('user add ana --subtree /apps/ana');
     await b.succeeds('allow 192.0.2.7');
     b.set('picket.domain.2=power=ups2');
     await b.succeeds(`backup ${b.path('own.backup')} --allow-same-disk`);
@@ -94,6 +93,7 @@ describe('--manage-services on boards that have joined', () => {
     const alone = await b.run(`${restoreOn(b)} --wait 0`);
     assertExit(alone, 42, /old ensemble serves on servers 1.*data is unchanged/s);
     assert.match(alone.output, ACCESS);
+    assert.doesNotMatch(alone.output, /ACL/);
     assert.equal(pidOf(b), undefined);
     await a.write('/meanwhile');
 

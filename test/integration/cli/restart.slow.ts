@@ -42,7 +42,10 @@ test('one or two voters restart only with --force', async () => {
   await b.succeeds('restart --force', /restarting anyway.*is serving/s);
   assert.equal(systemOf(b).calls.at(-1), 'restart picket.service picket-host.service');
   await c.succeeds(join);
-  client = await connect(boards.map((it) => `127.0.0.1:${it.clientPort}`).join());
+  // Only the super user can take the turn.
+  const [user = '', password = ''] = fs.readFileSync(a.path('super-login'), 'utf8').split(/:|\n/);
+  const servers = boards.map((it) => `127.0.0.1:${it.clientPort}`).join();
+  client = await connect(servers, { login: { user, password } });
 });
 
 test("a stored MQTT bridge id is not taken for another board's turn", async () => {

@@ -18,7 +18,7 @@ test('two boards named raspberrypi, and names that do not resolve', { skip }, as
   const first = '10.99.0.1 raspberrypi.local';
   for (const { net } of [a, b]) net.setHosts([first]);
   const { join, program } = await a.invite('init');
-  assert.match(program.output, /raspberrypi.local:2181\n.*still open.*\n.*client port 2181/);
+  assert.match(program.output, /raspberrypi.local:2181\n.*not protected yet.*\n.*client port 2181/);
   await b.refuses(join, conflict, /join: \S+ is another machine, 10.99.0.1; rename/);
   b.net.setHosts(['10.99.0.2 raspberrypi.local']);
   await b.refuses(`${join} --replace`, conflict, /for the ensemble, .* another machine.* rename/);

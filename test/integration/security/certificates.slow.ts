@@ -284,7 +284,10 @@ describe('the security summary of picket check', () => {
     home.configure(port, ['picket.trial=true', 'picket.mqtt.url=mqtt://broker.invalid']);
     const run = (...flags: string[]) => runPicket(['check', home.configFile, ...flags]);
     const text = await run();
-    assert.match(text.output, /^security: still open .*\n {2}the connection to the MQTT broker/m);
+    assert.match(
+      text.output,
+      /^security: not protected yet .*\n {2}the connection to the MQTT broker/m,
+    );
     assert.doesNotMatch(text.output, /^warning/m);
     const json = await run('--json');
     const { valid, findings, open } = JSON.parse(json.output);

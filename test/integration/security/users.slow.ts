@@ -193,6 +193,7 @@ test('a standalone server without keys has users too, for clients and the web UI
   const streamEnded = assert.rejects(stream.text());
   const [addEve, input] = ['user add eve --password-file -', '#\0a\0'];
   await board.refuses(addEve, invalidInvocation, /input has zero bytes/, { input });
+  await board.refuses(addEve, invalidInvocation, /only the password/, { input: 'eve:secret' });
   await board.refuses('user add super', invalidInvocation, /reserved/);
 
   await board.succeeds('user remove bob --dry-run --json', /"changed": true/);

@@ -25,7 +25,9 @@ def set_up(changes: Changes, mode: str, allowed: Optional[list[str]], control_no
     wanted = change('picket_allowed', 'allow', *entries)['entries'] if entries else []
     for name, password in (passwords or {}).items():
         change(f'picket_users.{name}', 'user add', name, password=password)
-    if mode and _picket('picket_access', ['access'])['mode'] != mode:
+    found = _picket('picket_access', ['access']) if mode else {}
+    # A backup has the record, but not the key.
+    if mode and (found['mode'] != mode or found['isRecorded'] != (mode == 'closed')):
         command = ['access', *(['close', '--yes'] if mode == 'closed' else ['open'])]
         changes.make(' '.join(['picket', *command]), lambda: _picket('picket_access', command))
     if allowed is not None:

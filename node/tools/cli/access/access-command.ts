@@ -52,6 +52,7 @@ export function runShow(options: AccessOptions): Promise<number> {
     const lines = [
       headline,
       `${entries}: ${run.command('allow')}`,
+      ...document.allowed.flatMap((it) => (it.endsWith('/0') ? `${it} admits every machine.` : [])),
       `${pluralize(users.length, 'user')}: ${run.command('user list')}`,
       ...(unknown.length > 0 ? [`No answer from ${formatServers(unknown)}.`] : []),
       ...(mode === 'closed' ? [] : [`To close it, run: ${run.command('access close')}`]),
@@ -94,12 +95,13 @@ export function runOpen(options: AccessOptions): Promise<number> {
 
 async function close(run: AccessRun): Promise<Outcome> {
   const { store, survey } = run;
-  const isClosed = (await store.read()).closed;
-  if (isClosed || survey.members.every(({ view }) => view?.access === 'closed'))
-    return {
-      lines: ['The ensemble is closed already.'],
-      json: { changed: false, mode: 'closed', cutOff: [] },
-    };
+  const isRecorded = (await store.read()).closed;
+  if (isRecorded || survey.members.every(({ view }) => view?.access === 'closed')) {
+    // A backup has the record, but not the key.
+    const { changed } = await run.update((it) => ({ ...it, closed: true }));
+    const json = { changed, mode: 'closed', cutOff: [] };
+    return { lines: ['The ensemble is closed already.'], json };
+  }
   survey.refuseOldMembers('that the ensemble is closed');
   await checkBrokers(run);
   // Otherwise, closing would refuse the boards' own programs for a moment.

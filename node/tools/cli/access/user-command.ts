@@ -227,5 +227,7 @@ async function choosePassword(name: string, { passwordFile }: UserOptions): Prom
   if (passwordFile === undefined) return generatePassword();
   const password = await readPassword('--password-file', passwordFile, `Password for ${name}: `);
   checkPassword(password);
+  if (password.startsWith(`${name}:`))
+    throw new CommandError(`--password-file: give only the password, without ${name}:`);
   return password;
 }

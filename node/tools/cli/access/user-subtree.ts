@@ -64,7 +64,8 @@ function describe({ user, path, closeParents }: SubtreeRequest, plan: SubtreePla
     ...lines,
     closeParents
       ? `Only programs on the boards, without a user's login, can now write to ${parents}.`
-      : `Every client can still write to ${parents}; --close-parents leaves that to the boards.`,
+      : `Every client can still write to ${parents}, and lock others out there. To prevent ` +
+        'that, repeat this command with --close-parents.',
   ];
 }
 

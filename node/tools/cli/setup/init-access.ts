@@ -44,14 +44,16 @@ export function planAccess(board: LocalBoard, { open, requireLogin }: AccessOpti
 /** Needs a serving ensemble. Ends with a line on who may connect. */
 export function applyAccess(board: LocalBoard, options: AccessOptions): Promise<void> {
   return AccessStore.open(board, async (store) => {
-    if (options.open) await store.update((it) => ({ ...it, closed: false }));
-    if (options.requireLogin !== undefined) await addFirstUser(board, store, options);
     const { access, requiredSchemes } = board.config.logins;
+    const closed = access === 'closed';
+    // A backup has the record, but not the key.
+    if (closed || options.open) await store.update((it) => ({ ...it, closed }));
+    if (options.requireLogin !== undefined) await addFirstUser(board, store, options);
     if (requiredSchemes.length > 0)
       print(
         `Every client must log in. To add a user, run: ${boardCommand(board, 'user add NAME')}`,
       );
-    else if (access === 'closed' || (await store.read()).closed)
+    else if ((await store.read()).closed)
       print(
         'Only programs on the boards may connect. To admit another machine, such as your laptop, ' +
           `run: ${boardCommand(board, 'allow ADDRESS')}`,

@@ -22,6 +22,8 @@ export function normalizeEntry(text: string): string {
     throw new CommandError(
       `${text}: the prefix length must be ${offset} to ${offset + all.length}`,
     );
+  if (length === all.length && !all.includes('1'))
+    throw new CommandError(`no machine has the address ${text}; for all, write ${address}/0`);
   if (length === all.length) return formatAddressBits(all);
   const network = `${formatAddressBits(all.slice(0, length).padEnd(all.length, '0'))}/${length}`;
   // `ip address` prints this form, so its user may mean either.
@@ -39,6 +41,8 @@ export function covers(outer: string, inner: string): boolean {
 }
 
 function explainInvalid(text: string): string {
+  if (['list', 'add', 'remove'].includes(text))
+    return `${text} is not an address; use picket allow, allow ADDRESS or allow --remove ADDRESS`;
   if (/^(?=.*[a-z])[a-z\d][\w.-]*$/i.test(text))
     return (
       `${text} is a host name, but servers see only addresses; give its IP address, which ` +

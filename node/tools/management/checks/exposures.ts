@@ -61,7 +61,7 @@ export function listExposures(
 export function exposureLines(exposures: readonly Exposure[]): string[] {
   if (exposures.length === 0) return ['security: nothing is left open to other machines'];
   const help = helpCommand('operate/security#hardening-checklist');
-  const heading = `security: still open (see ${help}):`;
+  const heading = `security: not protected yet (see ${help}):`;
   return [heading, ...exposures.map(({ text }) => `  ${text}`)];
 }
 

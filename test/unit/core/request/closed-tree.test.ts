@@ -88,6 +88,13 @@ test('the creator keeps its access, by its safest id', () => {
   assert.deepEqual(childAcl(READ_ACL_UNSAFE, AS_SUPER.ids), READ_ACL_UNSAFE);
 });
 
+test("an auth ACL names a user, and not that user's password", () => {
+  const [ids, auth] = [[ADDRESS, BOB_DIGEST, BOB], [grant({ scheme: 'auth', id: '' })]];
+  assert.deepEqual(childAcl(OPEN_ACL_UNSAFE, ids, auth), [grant(BOB)]);
+  const inOpen = childAcl(OPEN_ACL_UNSAFE, ids, auth, new TreeDriver());
+  assert.deepEqual(inOpen, [grant(BOB_DIGEST), grant(BOB)]);
+});
+
 test('the inherit ACL works in an open ensemble too, and adds only a blind creator', () => {
   const inherit = (parent: AclList, ids: Ids, acl = INHERITED_ACL) =>
     childAcl(parent, ids, acl, new TreeDriver());

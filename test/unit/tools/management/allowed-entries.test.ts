@@ -27,6 +27,8 @@ test('anything else is refused with a remedy', () => {
     '10.0.0.0/33': /must be 0 to 32/,
     '::ffff:10.0.0.0/24': /must be 96 to 128/,
     'laptop.local': /is a host name/,
+    '0.0.0.0': /write 0\.0\.0\.0\/0/,
+    remove: /--remove ADDRESS/,
     '010.0.0.1': /not an address/,
     '10.0.0.1:2181': /without a port/,
     '10.0.0.1,10.0.0.2': /with spaces/,
