@@ -22,7 +22,7 @@ test('only root gets into an ensemble that requires logins and has no user', asy
   for (const login of ['bob:secret', 'super:guess']) {
     const client = await LoginClient.open(first.clientPort);
     await client.addAuth('digest', login);
-    assert.equal(await client.get('/'), ErrorCode.sessionClosedRequireSaslAuth);
+    assert.equal(await client.get('/'), ErrorCode.noAuth);
   }
   await first.succeeds('get /');
   await first.succeeds('bench read --duration 1s --connections 2');

@@ -55,7 +55,10 @@ describe('the state of the MQTT bridge', () => {
     assert.equal(server.process?.output.match(/Not authorized/g)?.length, 1);
     isRefusing = false;
     await until('recovery', 2 * WAIT_MS, async () => (await metrics()).join() === '0,1,0');
-    await awaitStatus(address, /^Healthy(?!.*needs attention).*publishing, lag 0 changes\. $/);
+    await awaitStatus(
+      address,
+      /^Healthy(?!.*needs attention).*publishing, lag 0 changes\. The ensemble is open/,
+    );
   });
 
   test('any server shows the leader\'s bridge state, or "paused" if it has no bridge', async () => {

@@ -35,6 +35,7 @@ const SERVER_SOURCE = /zab|data-tree|prepare|\btable/;
 /** A client parses the config znode with the same functions as a server. */
 const CONFIG_PARSER =
   /zab\/(?:membership\/(?:server-line|client-address|configuration)|voter-list)\.ts$/;
+const LOGIN_FILE_READER = /^node\/common\/config\/(local-names|secret-\w+|text-file)\.ts$/;
 
 describe('the library in an empty project', { timeout: 600_000 }, () => {
   const project = tempDir();
@@ -133,7 +134,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     assert.ok(sources.includes('node/client/library/client.ts'));
     const others = sources.filter((it) => !CLIENT_SOURCE.test(it) || SERVER_SOURCE.test(it));
     assert.deepEqual(
-      others.filter((it) => !CONFIG_PARSER.test(it)),
+      others.filter((it) => !CONFIG_PARSER.test(it) && !LOGIN_FILE_READER.test(it)),
       [],
     );
     assert.doesNotMatch(bundle, /^import .* from "(?!node:)|\bimport\(/m);

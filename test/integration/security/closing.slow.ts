@@ -104,9 +104,9 @@ test('an open ensemble is closed while it serves', { skip: namespacesSkipReason(
     await start(two, 'picket.access=closed');
     assert.doesNotMatch(await run(laptop, 'status', ok), /differ/);
     await run(one, 'access open', rejected, /still closes server 2.*picket\.access=open/);
-    await run(one, 'access', ok, /^Open on server 1, but closed on server 2/);
+    await run(one, 'access', ok, /^Closed/);
     await start(two);
-    await run(one, 'access open', ok, /open already/);
+    await run(one, 'access open', ok, /^Opened/);
     await run(laptop, 'get /x', ok);
   });
 });

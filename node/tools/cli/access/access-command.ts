@@ -69,18 +69,20 @@ export function runClose(options: CloseOptions): Promise<number> {
 
 export function runOpen(options: AccessOptions): Promise<number> {
   return runAccessCommand('access', options, () => async (run) => {
-    const { changed } = await run.update((it) => ({ ...it, closed: false }));
     const { members, view } = run.survey;
     const sidsWhere = (isMatch: (it: SurveyedMember) => boolean): number[] =>
       members.filter(isMatch).map(({ sid }) => sid);
     const closedByKey = sidsWhere((it) => it.view?.settings['picket.access'] === 'closed');
-    const json = { changed, mode: closedByKey.length > 0 ? 'closed' : 'open', closedByKey };
+    // Without the record, the ensemble would stay closed, but its backups would be open.
     if (closedByKey.length > 0) {
       const servers = formatServers(closedByKey);
       const remedy = settingRemedy(view.site, 'picket.access=open', `on ${servers}`);
-      const problem = `picket.access=closed in zoo.cfg still closes ${servers}; ${remedy}`;
-      return { lines: [], json, failure: new CommandError(problem, ExitCode.rejected) };
+      const problem = `nothing was changed, because picket.access=closed still closes ${servers}`;
+      const failure = new CommandError(`${problem}; first ${remedy}`, ExitCode.rejected);
+      return { lines: [], json: { changed: false, mode: 'closed', closedByKey }, failure };
     }
+    const { changed } = await run.update((it) => ({ ...it, closed: false }));
+    const json = { changed, mode: 'open', closedByKey };
     const unknown = sidsWhere((it) => !it.view && !it.oldSoftware);
     const lines = [
       changed ? 'Opened the ensemble.' : 'The ensemble is open already.',
