@@ -149,7 +149,7 @@ export class Handshake {
       const isGlobal = host.localSessionsFor(connection) === null;
       return this.respond(client, forNewSession, isGlobal && request.wantsReplay === true);
     }
-    const isRefused = !login.isAdmitted && host.waiting.isSessionRefused(session, login.address);
+    const isRefused = login.refusal && host.waiting.isSessionRefused(session, login.address);
     if (isRefused && tree.sessions.has(session)) connection.close('it is not admitted');
     else this.start(client, request);
   }
