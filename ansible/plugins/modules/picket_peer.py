@@ -75,6 +75,7 @@ from ansible_collections.picket.cluster.plugins.module_utils.peer.board import B
 from ansible_collections.picket.cluster.plugins.module_utils.setup import services
 
 STATES = ['checked', 'installed', 'started', 'restarted']
+START_SECONDS = 15
 
 
 def main() -> None:
@@ -95,6 +96,9 @@ def main() -> None:
 
 def work(module: AnsibleModule, state: str, plan: dict, names: list, cluster_keys: dict,
          certificates: dict, mqtt_password: str, mqtt_login: str) -> dict:
+    if state == 'started' and plan['is_idle']:
+        # A server that fails at every start is alive and silent for a moment each time.
+        system.wait_for(lambda: has_state(Board(plan['checkout_config'])), START_SECONDS)
     board = Board(plan['checkout_config'])
     keys = {mark: base64.b64decode(key).decode('utf-8', 'surrogateescape')
             for mark, key in cluster_keys.items()}
@@ -113,6 +117,10 @@ def work(module: AnsibleModule, state: str, plan: dict, names: list, cluster_key
         if state != 'installed':
             wanted.start()
     return {'changed': True, 'needs_restart': False, 'diff': diff}
+
+
+def has_state(board: Board) -> bool:
+    return not board.running or board.ask() is not None
 
 
 def check(module: AnsibleModule, wanted: installation.Installation, names: list) -> dict:
