@@ -123,7 +123,7 @@ interopTest('clients, locks and events in the web UI', ['chromium'], async (t) =
       return (await there.get(`session?id=${second.session}`)).connection?.watches > 0;
     });
     await user.click('Log out');
-    await user.expectText('No user yet? On this board, run sudo picket user add ana');
+    await user.expectText('No user yet? On any board, run sudo picket user add ana');
     await user.expectNoText('secret-election');
   });
 
