@@ -9,7 +9,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { seedOfCommit } from '../helpers/runner/seeds.ts';
-import { generateApplicationPlan } from './applications/plans.ts';
+import { generateApplicationSoakPlan } from './applications/plans.ts';
 import { coverageGaps } from './campaign/coverage-gaps.ts';
 import { WorkerPool } from './campaign/pool.ts';
 import { CampaignReport } from './campaign/report.ts';
@@ -118,7 +118,7 @@ const { values } = parseArgs({
 
 /** Focused campaigns, by command-line option. */
 const CAMPAIGNS = [
-  ['applications', generateApplicationPlan],
+  ['applications', generateApplicationSoakPlan],
   ['leaders', generateLeaderPlan],
   ['boards', (seed: number) => generateBoardFaultPlan(seed)],
   ['shared', (seed: number) => generateSharedFaultPlan(seed)],

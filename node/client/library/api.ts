@@ -255,6 +255,23 @@ export interface LockOptions extends ContenderOptions {
   readonly mode?: 'exclusive' | 'shared' | 'write' | undefined;
 }
 
+/**
+ * An unhealthy contender lets healthy ones go first. If it leads and a healthy one waits, its
+ * `signal` aborts, but it stays the leader until its callback has settled or it calls `release`.
+ */
+export interface LeadOptions extends ContenderOptions {
+  /** Count as unhealthy while the member board that this runs on is degraded or halted. */
+  readonly boardHealth?: boolean | undefined;
+  /** Fails if it throws, returns false or times out, which aborts its `signal`. */
+  readonly check?: ((call: { isLeader: boolean; signal: AbortSignal }) => unknown) | undefined;
+  /** The pause between checks. Default: 5,000. */
+  readonly checkIntervalMs?: number | undefined;
+  /** Default: 5,000. */
+  readonly checkTimeoutMs?: number | undefined;
+  /** Receives a sentence whenever this contender stands back, steps down, stays or recovers. */
+  readonly onHealth?: ((message: string) => void) | undefined;
+}
+
 export interface SemaphoreOptions extends ContenderOptions {
   /** The number of simultaneous holders. All contenders must agree on it. */
   readonly permits: number;
@@ -462,7 +479,7 @@ export interface Client extends Status, Closeable {
 
   readonly lock: Acquire<LockOptions>;
   /** Waits to become the leader. After losing leadership, call it again to rejoin the election. */
-  readonly lead: Acquire<ContenderOptions>;
+  readonly lead: Acquire<LeadOptions>;
   semaphore(path: string, options: SemaphoreOptions): Promise<Lock>;
   semaphore<T>(
     path: string,

@@ -38,6 +38,7 @@ import { PathQueue } from './path-queue.ts';
 import { afterSync, nullIfMissing, readChildren, readZnode } from './reads.ts';
 import { SubtreeCache, watchMembers } from './recipes/cache.ts';
 import { register, ServiceProvider } from './recipes/discovery.ts';
+import { acquireLeadership, LEAD_RULES } from './recipes/election.ts';
 import { HeldLock } from './recipes/held-lock.ts';
 import {
   acquireLock,
@@ -296,9 +297,9 @@ export class LibraryClient implements api.Client {
     acquireLock(this.#connection, path, MARKERS[options.mode ?? 'exclusive'], options),
   );
 
-  readonly lead = this.#acquireMethod<api.ContenderOptions>(
-    CONTENDER_RULES,
-    (path, options) => acquireLock(this.#connection, path, MARKERS.leader, options),
+  readonly lead = this.#acquireMethod<api.LeadOptions>(
+    LEAD_RULES,
+    (path, options) => acquireLeadership(this.#watches, path, options),
     { isLeader: true },
   );
 

@@ -48,6 +48,8 @@ export interface NewZnode {
   readonly isContender?: boolean;
   /** Also creates the contender's twin for kazoo (see twins.ts). */
   readonly hasTwin?: boolean;
+  /** Default: `data`. */
+  readonly twinData?: Uint8Array | undefined;
   /** If set, fails with SessionExpired instead of using a later session. */
   readonly session?: Session | undefined;
   /** A listing to send directly behind the create, so that it costs no round trip of its own. */
@@ -295,10 +297,12 @@ async function sendInMulti(
   ancestors: readonly Ancestor[],
   acls: readonly AclList[],
 ): Promise<MultiCreated> {
-  const { data, flags, acl } = znode;
+  const { data, twinData = data, flags, acl } = znode;
   const ops = [
     ...ancestors.map((it) => createRequest(OpCode.create, it.path, '', it)),
-    ...pathsOf(znode).map((it) => createRequest(OpCode.create, it, data, { flags, acl })),
+    ...pathsOf(znode).map((it, index) =>
+      createRequest(OpCode.create, it, index === 0 ? data : twinData, { flags, acl }),
+    ),
   ];
   let czxid: number | undefined;
   const onZxid = (zxid?: number): void => {

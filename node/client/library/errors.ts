@@ -42,8 +42,11 @@ export type ErrorCode = keyof typeof MESSAGES;
 /** Whether a failed write may still have taken effect. */
 export type Outcome = 'not-done' | 'unknown';
 
-/** `in-doubt`: the ensemble did not confirm the session in time, or refused the holder's watch. */
-export type LossReason = 'in-doubt' | 'expired' | 'deleted' | 'closed' | 'released';
+/**
+ * `in-doubt`: the ensemble did not confirm the session in time, or refused the holder's watch.
+ * `unhealthy`: the leader steps down for its board or its check.
+ */
+export type LossReason = 'in-doubt' | 'expired' | 'deleted' | 'closed' | 'released' | 'unhealthy';
 
 export interface ErrorDetails {
   readonly path?: string | undefined;

@@ -11,6 +11,7 @@ import type { JuteReader } from '../../common/jute/reader.ts';
 import type { ChildPart, ReadResult } from '../../common/jute/replies.ts';
 import {
   type CreatedNode,
+  decodeBoardFaultReply,
   decodeChildPartReply,
   decodeCreate2Reply,
   decodeEmptyReply,
@@ -357,6 +358,12 @@ export class ZooKeeperClient {
   /** The identities that the server has for this connection, without passwords. */
   whoAmI(): Promise<Id[]> {
     return this.calls.call({ type: OpCode.whoAmI }, undefined, decodeWhoAmIReply);
+  }
+
+  /** Why this client's board is degraded or halted. Empty if it is not, undefined if unknown. */
+  getBoardFault(): Promise<string | undefined> {
+    const request = { type: OpCode.whoAmI, asksBoard: true };
+    return this.calls.call(request, undefined, decodeBoardFaultReply);
   }
 
   /** The ensemble membership as text. Ignores the chroot. */

@@ -166,9 +166,11 @@ export function writeWhoAmIReply(
   xid: number,
   zxid: Zxid,
   users: readonly Id[],
+  boardFault?: string,
 ): void {
   const start = beginFrame(writer, xid, zxid, 0);
   writeIds(writer, users);
+  if (boardFault !== undefined) writer.string(boardFault);
   finishFrame(writer, start);
 }
 

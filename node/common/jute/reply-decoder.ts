@@ -109,6 +109,11 @@ export function decodeWhoAmIReply(reader: JuteReader): Id[] {
   return finish(reader, 'WhoAmIResponse', readIds(reader));
 }
 
+export function decodeBoardFaultReply(reader: JuteReader): string | undefined {
+  readIds(reader);
+  return finish(reader, 'WhoAmIResponse', reader.remaining > 0 ? reader.string() : undefined);
+}
+
 export function decodeWatcherEvent(reader: JuteReader): WatcherEvent {
   const type = reader.int();
   const state = reader.int();

@@ -35,6 +35,8 @@ export function decodeRequestHeader(reader: JuteReader): RequestHeader {
 
 /** "part". It precedes the cursor of a `getChildren`. */
 const PART_MARKER = 0x70617274;
+/** "mybd". It follows a `whoAmI`. */
+const BOARD_MARKER = 0x6d796264;
 /** "same". After a write's last field, it precedes an operation's index and its `ExpectedStat`. */
 const EXPECTED_MARKER = 0x73616d65;
 const EXPECTED_BYTES = 24;
@@ -81,7 +83,7 @@ const REQUESTS = new Map<number, Decode<Request>>([
   [OpCode.checkWatches, (reader) => readWatchKind(OpCode.checkWatches, reader)],
   [OpCode.getEphemerals, (reader) => ({ type: OpCode.getEphemerals, prefix: reader.string() })],
   [OpCode.getAllChildrenNumber, readGetAllChildrenNumber],
-  [OpCode.whoAmI, () => ({ type: OpCode.whoAmI })],
+  [OpCode.whoAmI, readWhoAmI],
   [OpCode.multiRead, readMultiRead],
   [OpCode.sync, (reader) => ({ type: OpCode.sync, path: readPath(reader) })],
   [OpCode.ping, () => ({ type: OpCode.ping })],
@@ -189,8 +191,10 @@ export function encodeRequest(writer: JuteWriter, request: Request): void {
     case OpCode.auth:
       writer.int(0).string(request.scheme).buffer(request.auth);
       return;
-    case OpCode.closeSession:
     case OpCode.whoAmI:
+      if (request.asksBoard) writer.int(BOARD_MARKER);
+      return;
+    case OpCode.closeSession:
     case OpCode.ping:
       return;
     default:
@@ -317,6 +321,11 @@ function readGetChildren(reader: JuteReader): Request {
   const request = readPathWatch(OpCode.getChildren, reader);
   if (reader.remaining < 8 || reader.int() !== PART_MARKER) return request;
   return { ...request, cursor: reader.string() };
+}
+
+function readWhoAmI(reader: JuteReader): Request {
+  const asksBoard = reader.remaining >= 4 && reader.int() === BOARD_MARKER;
+  return { type: OpCode.whoAmI, ...(asksBoard && { asksBoard }) };
 }
 
 function readSetWatches(type: SetWatchesRequest['type'], reader: JuteReader): Request {

@@ -85,6 +85,13 @@ export async function findLookupError(
   return error;
 }
 
+/** Does not wait. For a new name, it starts a lookup, whose result a later call returns. */
+export function lastKnownAddresses(host: string): readonly string[] {
+  if (net.isIP(host) !== 0) return [host];
+  if (!entries.has(host)) refresh(host).catch(() => undefined);
+  return entries.get(host)?.lastKnown ?? [];
+}
+
 /** For an attempt that has timed out: the error, if it was still waiting for an address. */
 export function explainPendingLookup(name: string): LookupError | undefined {
   const { pending, lastError, expiresAtMs = 0 } = entries.get(name) ?? {};

@@ -146,6 +146,8 @@ export interface GetAllChildrenNumberRequest {
 }
 export interface WhoAmIRequest {
   readonly type: typeof OpCode.whoAmI;
+  /** Also asks for the fault of the board that the client runs on. Other servers ignore it. */
+  readonly asksBoard?: boolean;
 }
 export interface MultiReadOp {
   readonly type: typeof OpCode.getData | typeof OpCode.getChildren;

@@ -12,6 +12,7 @@ import { isReconfigurable } from '../../common/config/config-text.ts';
 import type { PeerConfig } from '../../common/config/peer-config.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { PeerMetrics } from '../../common/metrics/peer-metrics.ts';
+import type { SignalName } from '../../common/signals/signal.ts';
 import type { DataStatus } from '../../core/boards/self-care.ts';
 import type { Cancel } from '../../core/clock.ts';
 import { assertNever, invariant } from '../../core/invariant.ts';
@@ -50,6 +51,7 @@ import { LARGE_MULTI_BYTES } from '../sessions/limits/request-gate.ts';
 import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import type { BoardMonitor } from './board/board-monitor.ts';
 import type { BoardReports } from './board/board-reports.ts';
+import { findBoardFault } from './board/client-board.ts';
 import type { FaultCause } from './board/fault-store.ts';
 import { signalOf } from './board/rejoin-backoff.ts';
 import { lostWritesAdvice } from './data-advice.ts';
@@ -165,6 +167,8 @@ export class PeerRuntime {
     this.monitor = wiring.newBoardMonitor();
     this.guard = wiring.newDivergenceGuard(loaded);
     this.clients = newClientService(options, this.limits, this.replica, this.zab);
+    this.clients.boardFault = (address) =>
+      findBoardFault(address, this.boards.publishedView, this.clients.access);
     this.clients.access.onChange(() => {
       this.boards.addresses.update();
       this.net?.onAccessChange();
@@ -358,7 +362,7 @@ export class PeerRuntime {
    */
   failStop(reason: string, cause: FaultCause = 'power'): void {
     if (this.isHalted) return;
-    this.notifyPeers(reason, cause);
+    this.notifyPeers(reason, signalOf(cause));
     this.halt(ExitCode.failStop, reason);
     this.options.log.error(`halting: ${reason}`);
     this.monitor.recordFault(cause, reason);
@@ -698,7 +702,7 @@ export class PeerRuntime {
     const isFull = explained instanceof DiskFullError;
     const error = isFull ? explained : cause;
     if (isFull) this.options.hooks.onDiskFull?.();
-    this.notifyPeers(`its disk has failed: ${error.message}`, 'card');
+    this.notifyPeers(`its disk has failed: ${error.message}`, isFull ? null : 'fileSystem');
     this.halt(exitCode, `storage failed: ${error.message}`);
     this.options.log.error('storage failed; halting', { error: error.message });
     if (!isFull) this.monitor.recordFault('card', error.message);
@@ -712,11 +716,11 @@ export class PeerRuntime {
   }
 
   /** Tells the peers that this server is about to halt. */
-  private notifyPeers(reason: string, cause: FaultCause): void {
+  private notifyPeers(reason: string, signal: SignalName | null): void {
     if (this.isHalted) return;
     this.net?.sendDyingGasp(reason);
     // Without a cluster key, peers are notified only over the quorum links.
-    this.boards.reportHalt(reason, signalOf(cause) ?? undefined);
+    this.boards.reportHalt(reason, signal ?? undefined);
     this.net?.flush();
   }
 

@@ -78,6 +78,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   upstream: Upstream | null = null;
   /** Null unless audit.enable is set. */
   audit: AuditLog | null = null;
+  boardFault: SessionHost['boardFault'] = () => undefined;
   /** The last epoch in which this server served clients. */
   epoch = 0;
   authFailures = 0;

@@ -103,6 +103,10 @@ export class ClientSession implements HostedSession {
     return this.login.ids;
   }
 
+  get address(): string {
+    return this.login.address;
+  }
+
   get clientKey(): string {
     const { user, address } = this.login.identity;
     return user === undefined ? `address ${address}` : `user ${user}`;

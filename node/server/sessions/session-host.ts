@@ -24,6 +24,7 @@ import type { Upstream } from './upstream.ts';
 
 export interface HostedSession extends AdmittedSession, Watcher {
   readonly ids: Ids;
+  readonly address: string;
   readonly expiryGuard: { readonly isInDoubt: boolean; onTouch(upstream: Upstream | null): void };
   /** The expiry guard has no doubt, or none any longer. */
   onConfirmed(): void;
@@ -61,6 +62,8 @@ export interface SessionHost extends AuthenticationOptions {
   nowMs(): number;
   /** Converts a monotonic time to milliseconds since 1970. */
   wallMsAt(nowMs: number): number;
+  /** See `findBoardFault`. */
+  boardFault(address: string): string | undefined;
   touch(session: HostedSession): void;
   /** Returns null if the write may be sent to the leader, or else the error to reply with. */
   admitWrite(session: HostedSession, opCode: number, body: Buffer): TxnResult | null;

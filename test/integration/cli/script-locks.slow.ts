@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { type Program, until, withTimeout } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
@@ -184,6 +186,47 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
     assert.equal((await wrapper.exited).signal, 'SIGKILL');
     assert.equal(wrapper.output, '');
   });
+
+  it('elect leaves a contender whose check hangs, once its command has exited', async (t) => {
+    const start = (id: string) =>
+      fixture.spawn(t, process.execPath, [
+        ...[MAIN, ...`elect /checked --id ${id} ${LONG} --check-interval 0.1`.split(' ')],
+        ...['--check-timeout', '3', '--check', `echo $PICKET_ROLE >role-${id}; . ./check-${id}`],
+        ...['--', 'sh', '-c', `trap 'echo got TERM' TERM; echo running; read -r _; read -r _`],
+      ]);
+    await fixture.sh('touch check-a; echo "echo no valve >&2; exit 3" >check-b');
+    const a = start('a');
+    await a.waitFor(/running/);
+    const b = start('b');
+    await b.waitFor(/standing back: its check has failed: exit code 3 \(no valve\)/);
+    await fixture.sh('echo "echo \\$\\$ >>hung; exec sleep 600" >check-a');
+    await a.waitFor(/still leading, because no healthy contender waits: .* longer than 3 s/);
+    assert.equal((await fixture.sh('cat role-a role-b')).stdout, 'leader\nwaiting\n');
+    assert.notEqual((await fixture.sh('kill -0 $(head -n 1 hung)')).code, 0);
+
+    await fixture.sh(': >check-b');
+    await a.waitFor(/stepping down: its check has failed.*got TERM/s);
+    assert.equal((await fixture.client.contenders('/checked'))[0]?.id, 'a');
+    assert.doesNotMatch(b.output, /running/);
+    a.write('\n\n');
+    await Promise.all([b.waitFor(/running/), a.waitFor(/standing back/)]);
+    b.write('\n\n');
+    for (const options of ['--check ""', '--check-interval 1']) {
+      const { code, stderr } = await fixture.sh(`picket elect /checked ${options} -- true`);
+      assert.deepEqual([code, /--check needs a command/.test(stderr)], [125, true]);
+    }
+  });
+
+  for (const path of isShortRun ? [] : ['/stubborn']) {
+    it('elect kills a command that ignores a step-down', async (t) => {
+      const words = `elect ${path} ${LONG} --check-interval 0.1 --check`;
+      const a = fixture.start(t, `${words} false`, 'trap "" TERM; echo running; sleep 600');
+      await a.waitFor(/running/);
+      const b = fixture.start(t, `${words} true`, 'echo running; sleep 600');
+      await a.waitFor(/stepping down.*it has not exited 30 s after SIGTERM.*standing back/s);
+      await b.waitFor(/running/);
+    });
+  }
 
   it('elect moves the command, and rejoins after a loss or an exit', async (t) => {
     const listener = fixture.start(t, 'elect /chief --listen');

@@ -137,6 +137,17 @@ interopTest('clients, locks and events in the web UI', ['chromium'], async (t) =
     await user.expectNoText('secret-election');
   });
 
+  await t.test('an election shows why a contender stands back', async (t) => {
+    const zk = await connect(hostPort(ensemble.server(1)));
+    t.after(() => zk.close());
+    await zk.lead('/fan', { id: 'attic' });
+    zk.lead('/fan', { id: 'cellar', check: () => false }).catch(() => undefined);
+    const visitor = await BrowserUser.open(t, browser, base, PHONE);
+    await visitor.link('Clients').tap();
+    const row = '[aria-label="Election /fan"] li:has(b:text-is("cellar"))';
+    await visitor.expectText('Stands back: its check has failed', row);
+  });
+
   await t.test(
     'a visitor on a phone sees who holds a lock, and sees it change hands',
     async (t) => {

@@ -1,64 +1,17 @@
-/**
- * The manual's highly available service, with its unit taken from the page. The program of every
- * board writes to one FIFO, which needs neither a network nor a clock to reveal overlapping runs.
- */
+/** The manual's highly available service, with its unit taken from the page. */
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
 import { after, test } from 'node:test';
-import { findOverlaps, type Heartbeat } from '../../../node/tools/lab/course/elected-command.ts';
-import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
-import { readFile } from '../../helpers/repository/source-files.ts';
-import { Program, run, until } from '../../helpers/system/processes.ts';
-import { runBlocks } from '../manual-installs.ts';
+import { ElectedService } from '../elected-service.ts';
 import type { Board } from '../rig/board.ts';
-import { copyPackage } from '../rig/cached-package.ts';
-import { Rig } from '../rig/rig.ts';
-import { quoteForShell } from '../rig/ssh.ts';
-import { readUnitProperty, waitForOutput, waitForStatus } from '../service.ts';
+import { readUnitProperty } from '../service.ts';
 
-const WAIT_MS = 60_000;
-/** An old run that is still alive writes at least once during this many lines of the new one. */
-const OBSERVED_LINES = 20;
-/** Hard to stop: a daemon with an empty environment does the work, and delays its exit by 3 s. */
-const PROGRAM = `#!/bin/sh
-env -i setsid -f sh -c 'left=1000000; trap left=30 TERM
-  while [ $((left -= 1)) -gt 0 ]; do echo "$0 $1"; sleep 0.1; done' \\
-  "$(hostname)" "$PICKET_LOCK_TOKEN" >/srv/witness/fifo
-exec sleep infinity`;
 const WRAPPER = '$(systemctl show --value -p MainPID scheduler)';
 
-const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-witness-'));
-fs.chmodSync(dir, 0o755);
-await run('mkfifo', ['-m', '666', path.join(dir, 'fifo')]);
-const rig = await Rig.start({ boards: 3, binds: [`${dir}:/srv/witness`] });
-const witness = new Program('sh', ['-c', 'exec cat <>fifo'], { cwd: dir });
-const heartbeats: Heartbeat[] = [];
-after(async () => {
-  await rig.stop();
-  await witness.stop();
-  fs.rmSync(dir, { recursive: true });
-});
+const service = await ElectedService.start();
+const { rig } = service;
+after(() => service.stop());
 
-test('the service is set up by the commands in the manual', async () => {
-  const file = await copyPackage(rig.dir);
-  for (const board of rig.boards) {
-    await board.put(file, `/home/pi/${path.basename(file)}`);
-    await board.sh(`cd /usr/local/bin; echo ${quoteForShell(PROGRAM)} >scheduler; chmod +x *`);
-  }
-  const setup = [
-    readFile('docs/start/install.md'),
-    readPage('docs/setups/reconfiguration.md#setup'),
-  ]
-    .flatMap(blocksOf)
-    .filter(({ note }) => /board3/.test(note));
-  const service = blocksOf(readPage('docs/use/shell-scripts.md#a-highly-available-service'));
-  await runBlocks(rig, [...setup, ...service.slice(0, 1)]);
-  assert.equal(await rig.board(1).sh('systemd-analyze verify scheduler.service'), '');
-  await awaitRun(0);
-  await runBlocks(rig, service.slice(1));
-});
+test('the service is set up by the commands in the manual', () => service.install());
 
 type Step = (board: Board) => unknown;
 const FAULTS: Readonly<Record<string, [cause: Step, repair?: Step]>> = {
@@ -89,24 +42,24 @@ const FAULTS: Readonly<Record<string, [cause: Step, repair?: Step]>> = {
 
 for (const [name, [cause, repair]] of Object.entries(FAULTS)) {
   test(`the program moves without running twice when ${name}`, async (t) => {
-    const old = await awaitSettled();
+    const old = await service.awaitSettled();
     const board = rig.board(old.board);
     const startMs = performance.now();
     await cause(board);
-    const next = await awaitRun(old.token).finally(() => repair?.(board));
+    const next = await service.awaitRun(old.token).finally(() => repair?.(board));
     t.diagnostic(`moved after ${((next.atMs - startMs) / 1000).toFixed(1)} s`);
     assert.notEqual(next.board, old.board);
-    assert.equal((await awaitSettled()).token, next.token);
-    assert.deepEqual(findOverlaps(readHeartbeats()), []);
+    assert.equal((await service.awaitSettled()).token, next.token);
+    assert.deepEqual(service.overlaps, []);
   });
 }
 
 test('the program starts once after all boards have lost power', async () => {
-  const { token } = await awaitSettled();
+  const { token } = await service.awaitSettled();
   await Promise.all(rig.boards.map((board) => board.cutPower()));
   await Promise.all(rig.boards.map((board) => board.powerOn()));
-  await awaitRun(token);
-  assert.deepEqual(findOverlaps(readHeartbeats()), []);
+  await service.awaitRun(token);
+  assert.deepEqual(service.overlaps, []);
 });
 
 test('a job under sudo ends before the next holder starts', async () => {
@@ -142,36 +95,11 @@ test('the check finds the overlap if the daemon is left running', async () => {
   const edit = "sed -i 's/picket elect/& --allow-daemons/' /etc/systemd/system/scheduler.service";
   const onAll = (script: string) => Promise.all(rig.boards.map((board) => board.sh(script)));
   await onAll(`systemctl stop scheduler; ${edit}; systemctl daemon-reload`);
-  const token = readHeartbeats().at(-1)?.token ?? 0;
+  const token = service.heartbeats.at(-1)?.token ?? 0;
   await onAll('systemctl start scheduler');
-  const old = await awaitRun(token);
-  assert.deepEqual(findOverlaps(readHeartbeats()), []);
+  const old = await service.awaitRun(token);
+  assert.deepEqual(service.overlaps, []);
   rig.board(old.board).setConnected(false);
-  await awaitRun(old.token);
-  assert.match(findOverlaps(readHeartbeats()).join(), /still running on board/);
+  await service.awaitRun(old.token);
+  assert.match(service.overlaps.join(), /still running on board/);
 });
-
-function readHeartbeats(): Heartbeat[] {
-  const lines = [...witness.output.matchAll(/board(\d) (\d+)\n/g)];
-  for (const [, board, token] of lines.slice(heartbeats.length)) {
-    heartbeats.push({ board: Number(board), token: Number(token), atMs: performance.now() });
-  }
-  return heartbeats;
-}
-
-/** Resolves to the first heartbeat with a greater token, once that run has been observed. */
-function awaitRun(afterToken: number): Promise<Heartbeat> {
-  return until('the next run of the program', WAIT_MS, () => {
-    const later = readHeartbeats().filter(({ token }) => token > afterToken);
-    return later.length >= OBSERVED_LINES ? later[0] : undefined;
-  });
-}
-
-/** Resolves to a fresh heartbeat, once every board serves and takes part in the election. */
-async function awaitSettled(): Promise<Heartbeat> {
-  for (const board of rig.boards) await waitForStatus(board, /^(?:Lead|Follow)/);
-  const contenders = 'picket ls --data /leaders/scheduler | cut -f 2 | sort | xargs';
-  await waitForOutput(rig.board(1), contenders, /^board1 board2 board3$/);
-  const { length } = readHeartbeats();
-  return await until('a heartbeat', WAIT_MS, () => readHeartbeats()[length]);
-}

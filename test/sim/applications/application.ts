@@ -1,10 +1,20 @@
 /** A program that uses the library's recipes at random, and records what it sees. */
 
-import type { Cache, Client, Lock, Service, Stream } from '../../../node/client/library/api.ts';
+import type {
+  Cache,
+  Client,
+  LeadOptions,
+  Lock,
+  Service,
+  Stream,
+} from '../../../node/client/library/api.ts';
 import { isError, type Outcome } from '../../../node/client/library/errors.ts';
 import { delay } from '../../../node/client/session/environment.ts';
+import { createFinding } from '../../helpers/boards/fake-board.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';
+import type { SimBoard } from '../world/sim-board.ts';
+import type { ApplicationSetup } from './setup.ts';
 
 export const CHROOT = '/app';
 export const LOCK = '/lock';
@@ -16,6 +26,7 @@ export const SERVICE = 'api';
 
 /** Longer than any run, so that the checker sees how long a call really takes. */
 const NO_TIMEOUT_MS = 3_600_000;
+const HOT = 'the processor was too hot';
 const INTERRUPTIONS = ['ConnectionLoss', 'SessionExpired', 'Timeout', 'LockLost'] as const;
 
 export interface Write {
@@ -41,6 +52,7 @@ export interface ApplicationEvents {
   /** A write is in doubt, although its session lives. Another one succeeded after `sinceMs`. */
   onUnknown(write: Write, sinceMs: number): void;
   onFailure(application: Application, error: unknown): void;
+  onBoardMove(): void;
 }
 
 export class Application {
@@ -71,18 +83,23 @@ export class Application {
   /** The session of each lock that it works under. Empty unless `writesAsHolder`. */
   private readonly locks = new Map<Lock, string>();
   private readonly writesAsHolder: boolean;
+  /** The board that it runs on, if its election follows health. */
+  private readonly board: SimBoard | undefined;
+  private readonly sicknesses = new Set<{ readonly how: string }>();
 
   constructor(
     ensemble: SimEnsemble,
     index: number,
     events: ApplicationEvents,
-    writesAsHolder: boolean,
+    { hasStockClients = false, health }: ApplicationSetup,
   ) {
-    this.writesAsHolder = writesAsHolder;
+    this.writesAsHolder = hasStockClients;
     this.name = `a${index + 1}`;
     this.machine = new ClientMachine(ensemble, index);
     this.ensemble = ensemble;
     this.events = events;
+    this.board = health && ensemble.boards[index % ensemble.boards.length];
+    if (this.board) this.machine.placeOn(this.board);
   }
 
   start(): void {
@@ -91,6 +108,35 @@ export class Application {
 
   stop(): void {
     this.isStopping = true;
+  }
+
+  /** Returns the function that heals it. */
+  sicken(how: 'fails its check' | 'hangs in its check' | 'has a hot board'): () => void {
+    const sickness = { how };
+    const update = (): void => {
+      const findings = this.has('has a hot board') ? [createFinding({ reason: HOT })] : [];
+      if (this.board) this.board.sensors.findings = findings;
+    };
+    this.sicknesses.add(sickness);
+    update();
+    return () => void (this.sicknesses.delete(sickness) && update());
+  }
+
+  private has(how: string): boolean {
+    return [...this.sicknesses].some((it) => it.how === how);
+  }
+
+  private get healthOptions(): LeadOptions {
+    return {
+      boardHealth: true,
+      check: () =>
+        this.has('hangs in its check') ? new Promise(() => {}) : !this.has('fails its check'),
+      checkIntervalMs: 500,
+      checkTimeoutMs: 500,
+      onHealth: (message) => {
+        if (this.note(message) === `stepping down: ${HOT}`) this.events.onBoardMove();
+      },
+    };
   }
 
   private readonly onError = (error: unknown): void => this.events.onFailure(this, error);
@@ -138,12 +184,14 @@ export class Application {
   private async contend(zk: Client, path: string): Promise<void> {
     const { prng } = this.machine;
     const { time } = this.ensemble;
+    const followsHealth = path === ELECTION && this.board !== undefined;
     const work = async (lock: Lock): Promise<void> => {
       this.waits.delete(path);
       this.note(`holds ${path} with token ${lock.token.toString(16)}`);
       this.events.onAcquired({ application: this, path, lock });
+      const endMs = time.nowMs + (followsHealth ? prng.below(60_000) : 0);
       const isKept = () =>
-        this.isStopping ? path === ELECTION : time.nowMs < this.impairedUntilMs;
+        this.isStopping ? path === ELECTION : time.nowMs < Math.max(endMs, this.impairedUntilMs);
       if (this.writesAsHolder) this.locks.set(lock, `${zk.sessionId}`);
       do await this.think(3000);
       while (!lock.signal.aborted && isKept());
@@ -153,7 +201,11 @@ export class Application {
       const isImpatient = prng.oneIn(4);
       const options = { id: this.name, timeoutMs: isImpatient ? 1 + prng.below(3000) : undefined };
       this.waits.set(path, time.nowMs);
-      await (path === LOCK ? zk.lock : zk.lead)(path, options, work).catch(ignoreInterruption);
+      const term =
+        path === LOCK
+          ? zk.lock(path, options, work)
+          : zk.lead(path, { ...options, ...(followsHealth && this.healthOptions) }, work);
+      await term.catch(ignoreInterruption);
       this.waits.delete(path);
       await this.think(2000);
     }

@@ -11,6 +11,8 @@ import { checkWrites } from './writes.ts';
 
 /** `syncLimit`, for which a lagging server keeps its clients, plus an election and an expiry tick. */
 const FAILOVER_MS = 15_000;
+/** Without other faults: a check that hangs, and a few late packets for each contender. */
+const HEALTH_ABSENCE_MS = 4000;
 const CHECK_INTERVAL_MS = 250;
 
 export class Applications implements Checker, ApplicationEvents, StockEvents {
@@ -31,6 +33,8 @@ export class Applications implements Checker, ApplicationEvents, StockEvents {
   private readonly heldAtMs = new Map<string, number>();
   /** The holder of each lock with the highest token so far, on any client. */
   private readonly newest = new Map<string, { readonly name: string; readonly token: number }>();
+  private readonly hasOnlyHealthFaults: boolean;
+  private boardMoves = 0;
   private longestTimeoutMs = 10_000;
   /** When a server last lost the results of recent writes. */
   private forgotAtMs = 0;
@@ -43,10 +47,11 @@ export class Applications implements Checker, ApplicationEvents, StockEvents {
     this.scene = scene;
     this.agreement = agreement;
     this.healthyFromMs = setup.hasHealthyQuorum ? 0 : scene.plan.durationMs;
+    this.hasOnlyHealthFaults = setup.health === 'only';
     const { count, hasStockClients = false } = setup;
     this.all = Array.from(
       { length: count },
-      (_, i) => new Application(scene.ensemble, i, this, hasStockClients),
+      (_, i) => new Application(scene.ensemble, i, this, setup),
     );
     this.stock = (hasStockClients ? STOCK_NAMES : []).map(
       (name, i) => new StockApplication(scene.ensemble, count + i, name, this),
@@ -75,6 +80,13 @@ export class Applications implements Checker, ApplicationEvents, StockEvents {
     if (token > (this.newest.get(path)?.token ?? 0)) this.passOn(path, name, token);
   }
 
+  /** No plan lasts ten minutes, but other faults may set a clock forward. */
+  onBoardMove(): void {
+    this.boardMoves += 1;
+    if (this.boardMoves > 1 && this.hasOnlyHealthFaults)
+      this.violation ??= new Violation('work stays', 'the election has moved twice for a board');
+  }
+
   onStart(): void {
     this.forgotAtMs = this.scene.ensemble.time.nowMs;
   }
@@ -101,7 +113,8 @@ export class Applications implements Checker, ApplicationEvents, StockEvents {
     if (nowMs < this.nextCheckMs || this.isSettled) return;
     this.nextCheckMs = nowMs + CHECK_INTERVAL_MS;
     for (const [path, { application, lock }] of this.holds) {
-      if (!lock.signal.aborted && !application.machine.host.frozen) this.heldAtMs.set(path, nowMs);
+      const isHeld = !lock.signal.aborted || (this.hasOnlyHealthFaults && lock.isHeld);
+      if (isHeld && !application.machine.host.frozen) this.heldAtMs.set(path, nowMs);
     }
     for (const application of this.all) this.checkDurations(application, nowMs);
     if (this.all.every((it) => it.isFinished)) this.checkViews(nowMs);
@@ -153,7 +166,7 @@ export class Applications implements Checker, ApplicationEvents, StockEvents {
     for (const [path, startMs] of waits) {
       const freeAtMs = Math.max(this.impairedAtMs, this.heldAtMs.get(path) ?? 0);
       const waitedMs = Math.round(nowMs - Math.max(fromMs, startMs, freeAtMs));
-      if (waitedMs > this.expiryLimitMs)
+      if (waitedMs > (this.hasOnlyHealthFaults ? HEALTH_ABSENCE_MS : this.expiryLimitMs))
         throw new Violation(
           'locks pass on',
           `${name} has waited ${waitedMs} ms for unused ${path}`,

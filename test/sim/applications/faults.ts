@@ -2,7 +2,7 @@
 import type { SimEnsemble } from '../ensemble.ts';
 import { ClientMachine } from '../world/client-machine.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Application, LOCK } from './application.ts';
+import { type Application, ELECTION, LOCK } from './application.ts';
 import type { Applications } from './applications.ts';
 import type { ApplicationFault, Victim } from './setup.ts';
 import { StockApplication } from './stock-application.ts';
@@ -58,6 +58,7 @@ export class ApplicationFaults {
 
   private find(victim: Victim): Program | undefined {
     const { all, stock, holds } = this.applications;
+    if (victim === 'leader') return holds.get(ELECTION)?.application;
     if (typeof victim === 'number') return all[victim];
     // Without a read timeout, `rust` is excused too often to be worth a holder's fault.
     if (victim === 'stock holder')
@@ -83,6 +84,10 @@ export class ApplicationFaults {
         if (machine.host.frozen) return undefined;
         if (victim instanceof StockApplication) victim.pausedUntilMs = time.nowMs + forMs;
         return machine.freeze(fault.how === 'is suspended');
+      case 'fails its check':
+      case 'hangs in its check':
+      case 'has a hot board':
+        return victim instanceof StockApplication ? undefined : victim.sicken(fault.how);
       case 'meets stalls':
       case 'strands a write':
         return victim instanceof StockApplication ? this.hitStock(fault, victim, forMs) : undefined;

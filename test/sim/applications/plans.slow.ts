@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { run } from '../run.ts';
-import { generateApplicationPlan } from './plans.ts';
+import { generateApplicationPlan, generateHealthPlan } from './plans.ts';
 
 for (const episode of [
   'absence',
@@ -22,6 +22,11 @@ for (const episode of [
     assert.ok(operations > 50, `only ${operations} writes`);
   });
 }
+
+test('an election that follows health has one leader, and is never long without', async () => {
+  const { violation, trace } = await run(generateHealthPlan(2, 11_000, 'only'), { linesMax: 60 });
+  assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
+});
 
 test('a plan with applications is deterministic', async () => {
   const plan = generateApplicationPlan(3, 4000, 'stalls');

@@ -106,6 +106,28 @@ const MIX: readonly Episode[] = [
   'settings',
 ];
 
+/** In half of these plans the election follows health, and one in six has no other faults. */
+export function generateApplicationSoakPlan(seed: number, baseMs = 30_000): Plan {
+  const health = new Prng(seed ^ 0x4ea1).pick(['only', 'also', 'also', null, null, null] as const);
+  return health ? generateHealthPlan(seed, baseMs, health) : generateApplicationPlan(seed, baseMs);
+}
+
+export function generateHealthPlan(seed: number, baseMs: number, health: 'also' | 'only'): Plan {
+  const prng = new Prng(seed ^ 0x51c4);
+  const isOnly = health === 'only';
+  const plan = generateApplicationPlan(seed, baseMs, isOnly ? 'absence' : undefined);
+  const faults = isOnly ? [] : [...plan.faults];
+  for (let atMs = GAP_MS; atMs < plan.durationMs; atMs += prng.below(12_000)) {
+    const how = prng.pick(['fails its check', 'hangs in its check', 'has a hot board'] as const);
+    const forMs = 1 + prng.below(prng.pick([2000, 30_000, 30_000]));
+    const all = Array.from({ length: APPLICATIONS }, (_, index) => index);
+    const victims = prng.pick<Victim[]>([['leader'], ['leader'], [prng.pick(all)], all]);
+    for (const victim of victims) faults.push({ kind: 'application', victim, how, atMs, forMs });
+  }
+  const applications = plan.applications && { ...plan.applications, health };
+  return { ...plan, ...(applications && { applications }), faults };
+}
+
 /**
  * Unless `only` names an episode, a third of the plans also have all default faults. A plan with
  * only one of the library's episodes has no stock clients, which would take turns from its holders.

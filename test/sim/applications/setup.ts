@@ -9,10 +9,12 @@ export interface ApplicationSetup {
   readonly hasHealthyQuorum: boolean;
   /** One program on each stock client also runs, and the library's holders write more. */
   readonly hasStockClients?: boolean;
+  /** The election follows the contenders' health. With `only`, the plan has no other faults. */
+  readonly health?: 'also' | 'only';
 }
 
 /** An index or a lock holder among the library's applications, or a program on a stock client. */
-export type Victim = number | 'holder' | StockName | 'stock holder';
+export type Victim = number | 'holder' | 'leader' | StockName | 'stock holder';
 
 /** A server stalls for `stallMs`, once in `everyMs`. */
 export interface Stalls {
@@ -29,6 +31,8 @@ export type ApplicationFault = {
   readonly victim: Victim;
 } /** Its process is stopped, its machine is suspended, or it reaches no server. */ & (
   | { readonly how: 'freezes' | 'is suspended' | 'is cut off' }
+  /** These need `health`. */
+  | { readonly how: 'fails its check' | 'hangs in its check' | 'has a hot board' }
   /** It cannot reach its server, and what it has sent there arrives when the fault ends. */
   | { readonly how: 'sends late' }
   /** Its server's replies are lost. Just after it has moved, one board or all lose power. */

@@ -9,7 +9,7 @@ import type { SimBoard } from '../world/sim-board.ts';
 import { StockClient } from '../world/stock-client.ts';
 import type { StockName } from './setup.ts';
 
-const RUN_MS_MAX = 600_000;
+const RUN_MS_MAX = 1_800_000;
 
 export class Stage {
   readonly ensemble: SimEnsemble;
@@ -54,6 +54,13 @@ export class Stage {
     await zk.sync();
     heal();
     return [zk, machine];
+  }
+
+  /** A client that runs on this board, and uses any server. */
+  async connectFrom(board: SimBoard): Promise<[Client, ClientMachine]> {
+    const machine = new ClientMachine(this.ensemble, ++this.machineCount);
+    machine.placeOn(board);
+    return [await machine.connect(), machine];
   }
 
   async connectStock(name: StockName, board: SimBoard, timeoutMs: number): Promise<StockClient> {

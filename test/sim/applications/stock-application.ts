@@ -137,7 +137,9 @@ export class StockApplication {
     for (;;) {
       const list: Request = { type: OpCode.getChildren, path: parent, watch: false };
       const { children = [] } = await this.insist(list, ErrorCode.noNode);
-      const queue = children.toSorted((a, b) => sequenceOf(a) - sequenceOf(b));
+      const queue = children
+        .filter((it) => sequenceOf(it) >= 0)
+        .sort((a, b) => sequenceOf(a) - sequenceOf(b));
       const orphan = queue.find((name) => name !== own && name.startsWith(this.name));
       const position = queue.indexOf(own);
       if (orphan !== undefined) await this.remove(`${parent}/${orphan}`);

@@ -26,7 +26,9 @@ export function findWrongView(
   const [orphan] = below(LOCK);
   if (orphan !== undefined) return `${orphan.text} has left ${orphan.path} behind`;
   const names = applications.map(({ name }) => name);
-  const [leader] = below(ELECTION).sort((a, b) => a.czxid - b.czxid);
+  const [leader] = below(ELECTION)
+    .filter(({ name }) => name !== 'last-move')
+    .sort((a, b) => a.czxid - b.czxid);
   for (const { name, client, seen, cache, service } of applications) {
     const views = {
       watch: [seen.get(COUNTER), find(COUNTER)?.text ?? ''],

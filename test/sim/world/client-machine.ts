@@ -8,6 +8,7 @@ import type { Dial } from '../../../node/client/session/transport.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { SimEnsemble } from '../ensemble.ts';
+import type { SimBoard } from './sim-board.ts';
 import { SimMachine } from './sim-machine.ts';
 
 /** Keeps these machines' random streams apart from those of the recording clients. */
@@ -25,6 +26,11 @@ export class ClientMachine implements Environment {
     this.host = new SimMachine(ensemble.time, `10.0.2.${index + 1}`);
     this.host.startProcess();
     ensemble.network.add(this.host);
+  }
+
+  /** Servers take its connections for this board's. Its faults remain its own. */
+  placeOn(board: SimBoard): void {
+    this.host.sourceAddress = board.host.address;
   }
 
   async connect(

@@ -7,6 +7,8 @@ import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
 export class SimMachine {
   readonly address: string;
+  /** The address that its peers see, if that is another one. */
+  sourceAddress: string | undefined;
   readonly time: Timeline;
   isOn = true;
   /** Numbers the processes, so that events for one do not reach the next. */

@@ -162,7 +162,7 @@ export class SimSocket extends EventEmitter implements Socket {
   connected(peer: SimSocket, port: number): void {
     this.peer = peer;
     this.state = 'open';
-    this.remoteAddress = peer.host.address;
+    this.remoteAddress = peer.host.sourceAddress ?? peer.host.address;
     this.remotePort = port;
     this.pump();
     if (this.arrived.length > 0) this.schedule(0, () => this.read());

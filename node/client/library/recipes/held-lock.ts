@@ -23,7 +23,9 @@ import { nullIfMissing } from '../reads.ts';
 import { toStat } from '../records.ts';
 import type { Session, ZnodeEvent } from '../session.ts';
 
-const LOSS_DETAILS: Readonly<Record<LossReason, string>> = {
+type Loss = Exclude<LossReason, 'unhealthy'>;
+
+const LOSS_DETAILS: Readonly<Record<Loss, string>> = {
   'in-doubt': 'the ensemble did not confirm the session in time',
   expired: 'the session has expired',
   deleted: "the holder's znode was deleted",
@@ -42,6 +44,10 @@ export class HeldLock implements Lock {
   declare readonly signal: AbortSignal;
   /** Set once the lock is lost or released. */
   private loss: ErrorDetails | undefined;
+  /** Set once a leader is asked to step down. */
+  private dismissal: ErrorDetails | undefined;
+  /** Replaces the abort at a step-down, for a holder that must also learn of a later loss. */
+  onStepDown: (() => void) | undefined;
   readonly #connection: Connection;
   readonly #znode: OwnZnode;
   /** The reads that set the watches on the znode and its twin. Null if one was already gone. */
@@ -146,6 +152,23 @@ export class HeldLock implements Lock {
     return true;
   }
 
+  /** Whether it is lost or released. Unlike `isHeld`, this does not count as telling the holder. */
+  get isOver(): boolean {
+    return this.loss !== undefined;
+  }
+
+  onOver(listener: () => void): void {
+    if (this.loss === undefined) this.cleanups.push(listener);
+    else listener();
+  }
+
+  /** Asks the holder to stop. It keeps the lock until it has. */
+  stepDown(detail: string): void {
+    this.dismissal = { path: this.path, reason: 'unhealthy', detail };
+    if (this.onStepDown !== undefined) this.onStepDown();
+    else this.controller.abort(new PicketError('LockLost', this.dismissal));
+  }
+
   /** Holds the lock until `work` settles. */
   async run<T>(work: (lock: Lock) => T | Promise<T>): Promise<T> {
     const { callbacks, holders } = this.#connection;
@@ -185,8 +208,7 @@ export class HeldLock implements Lock {
       if (this.isObserved) this.releaseAfterGrace();
       else lingering.set(session, (lingering.get(session) ?? new Map()).set(this, root));
     };
-    if (this.loss === undefined) this.cleanups.push(onLoss);
-    else onLoss();
+    this.onOver(onLoss);
     return this;
   }
 
@@ -244,12 +266,13 @@ export class HeldLock implements Lock {
   }
 
   private lossError(cause: unknown): PicketError | undefined {
-    if (this.isHeld || this.loss === undefined || this.loss.reason === 'released') return undefined;
+    const loss = this.isHeld ? this.dismissal : this.loss;
+    if (loss === undefined || loss.reason === 'released') return undefined;
     const warning = 'the work may have been done in part';
-    return new PicketError('LockLost', { ...this.loss, outcome: 'unknown', warning, cause });
+    return new PicketError('LockLost', { ...loss, outcome: 'unknown', warning, cause });
   }
 
-  private lose(reason: LossReason, explanation = LOSS_DETAILS[reason]): void {
+  private lose(reason: Loss, explanation = LOSS_DETAILS[reason]): void {
     if (this.loss !== undefined) return;
     const cause = reason === 'closed' ? this.#connection.failure?.detail : undefined;
     const detail = explanation + (cause === undefined ? '' : `: ${cause}`);

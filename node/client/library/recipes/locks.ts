@@ -47,6 +47,7 @@ interface Place {
   readonly hasTwin: boolean;
   /** Reads the contenders' names, in order. */
   readonly list: (client: ZooKeeperClient) => Promise<string[]>;
+  readonly twinData?: (() => Uint8Array) | undefined;
 }
 
 /**
@@ -62,6 +63,16 @@ export interface WaitCondition {
   check(own: HeldLock): Promise<void>;
 }
 
+/** What a recipe adds to the wait for a lock. */
+export interface LockHooks {
+  readonly condition?: WaitCondition;
+  readonly twinData?: () => Uint8Array;
+  /** The contender has joined the queue. If it is released while it waits, it joins again. */
+  readonly onQueued?: (own: HeldLock) => void;
+  /** It is the contender's turn. False sends it to the end of the queue. */
+  readonly accepts?: (own: HeldLock) => Promise<boolean>;
+}
+
 export async function acquireLock(
   connection: Connection,
   path: string,
@@ -69,12 +80,13 @@ export async function acquireLock(
   options: ContenderOptions,
   deadline = waitDeadline(connection, options),
   root = path,
-  condition?: WaitCondition,
+  { condition, twinData, onQueued, accepts }: LockHooks = {},
 ): Promise<HeldLock> {
   const list = (client: ZooKeeperClient) => readQueue(client, path);
   // kazoo never contends for a semaphore's inner mutex.
-  const place = { root, prefix: childPath(path, marker), hasTwin: root === path, list };
+  const place = { root, prefix: childPath(path, marker), hasTwin: root === path, list, twinData };
   return await contend(connection, place, options, deadline, async (own, listed) => {
+    onQueued?.(own);
     const ownName = nameOf(own.path);
     for (let names = listed; ; names = undefined) {
       names ??= await connection.read(path, deadline, list, own.session);
@@ -83,7 +95,7 @@ export async function acquireLock(
       const blocker = names
         .slice(0, position)
         .findLast((name) => !(READER.test(name) && READER.test(ownName)));
-      if (blocker === undefined) return true;
+      if (blocker === undefined) return accepts?.(own) ?? true;
       if (options.ifAvailable) throw new PicketError('NotAvailable', { path });
       // Only another listing shows that the contender is still there: its watch can miss a deletion.
       await awaitChange(connection, own, childPath(path, blocker), deadline, condition);
@@ -189,7 +201,7 @@ async function refuseKazoo(client: ZooKeeperClient, path: string): Promise<void>
 }
 
 /** Waiting has no time limit by default. With `ifAvailable`, the client's call timeout applies. */
-function waitDeadline(connection: Connection, options: ContenderOptions): Deadline {
+export function waitDeadline(connection: Connection, options: ContenderOptions): Deadline {
   const isLimited = options.timeoutMs !== undefined || options.ifAvailable;
   return isLimited ? connection.deadline(options) : { ...NO_DEADLINE, signal: options.signal };
 }
@@ -204,7 +216,7 @@ async function contend(...args: Parameters<typeof contendOnce>): Promise<HeldLoc
 
 async function contendOnce(
   connection: Connection,
-  { root, prefix, hasTwin, list }: Place,
+  { root, prefix, hasTwin, list, twinData }: Place,
   options: ContenderOptions,
   deadline: Deadline,
   awaitTurn: AwaitTurn,
@@ -219,6 +231,7 @@ async function contendOnce(
     isProtected: true,
     isContender: true,
     hasTwin,
+    twinData: twinData?.(),
     list,
     session,
   };
@@ -273,7 +286,7 @@ async function awaitChange(
 }
 
 /** The contenders' names, in order. */
-async function readQueue(
+export async function readQueue(
   client: ZooKeeperClient,
   path: string,
   pattern = CONTENDER,

@@ -49,7 +49,8 @@ export async function acquirePeriod(
   const { deadline } = attempt;
   for (;;) {
     const marker = MARKERS.exclusive;
-    const lock = await acquireLock(connection, path, marker, options, deadline, path, attempt);
+    const hooks = { condition: attempt };
+    const lock = await acquireLock(connection, path, marker, options, deadline, path, hooks);
     let isGranted = false;
     try {
       await attempt.claim(lock);

@@ -293,6 +293,8 @@ export interface Contender {
   readonly session?: string;
   /** Its data, if that is text. */
   readonly identifier?: string;
+  /** Why it lets healthy contenders of an election go first. */
+  readonly problem?: string;
   /** Only if the caller has logged in and the contender is connected to the responding server. */
   readonly address?: string;
 }

@@ -238,6 +238,11 @@ export class BoardReports {
     return this.views.view();
   }
 
+  /** For frequent callers. */
+  get publishedView(): EnsembleView {
+    return this.views.published ?? this.view();
+  }
+
   serverStats(): Map<number, ServerStats> {
     return this.summaries.serverStats();
   }

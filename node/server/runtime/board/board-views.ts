@@ -30,6 +30,8 @@ export class BoardViews {
   private readonly securePorts = new Map<number, number>();
   /** This server's entry in the view if it is standalone, or a reconfiguration has removed it. */
   readonly unlistedSelf: ServerSpec;
+  /** The view as of the last change, and at most a second old. */
+  published: EnsembleView | undefined;
   private publishedState = '';
   private publishedMetrics = '';
 
@@ -70,6 +72,7 @@ export class BoardViews {
   /** Calls `onChange` on any change. Returns true if more than this board's metrics changed. */
   publishView(): boolean {
     const view = this.view();
+    this.published = view;
     const { leaderSid, mayFail: tolerated, boards } = view;
     const states = boards.map((board) => {
       const { sid, host, role, health, reason, isSpare, isEncrypted, failoverRisk } = board;

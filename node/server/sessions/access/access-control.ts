@@ -48,7 +48,8 @@ export class AccessControl {
   private readonly options: AccessOptions;
   private readonly listeners = new Set<() => void>();
   private allowedRanges: readonly string[] = [];
-  private memberAddresses: ReadonlySet<string | null> = new Set();
+  /** Each recorded address, with the id of its board's server. */
+  private memberAddresses: ReadonlyMap<string | null, number> = new Map();
   private own = { addresses: [] as (string | null)[], untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: AccessOptions) {
@@ -97,6 +98,11 @@ export class AccessControl {
     const bits = addressBits(address);
     if (this.isOnInterface(bits)) return this.options.trustsOwnAddresses;
     return this.memberAddresses.has(bits) || isInRanges(bits, LOOPBACK_RANGES);
+  }
+
+  /** The server whose board has recorded this address. */
+  recordedSid(address: string): number | undefined {
+    return this.memberAddresses.get(addressBits(address));
   }
 
   /** Whether a client has `BOARDS_ID`. Until Picket's access is used, ids are ZooKeeper's. */
@@ -148,7 +154,11 @@ export class AccessControl {
     // An invalid document may have removed users of the JAAS file.
     this.users.update((document && this.jaasUsers) ?? new Map(), document?.users ?? []);
     const boards = decodeBoardAddresses(replica.tree.get(BOARD_ADDRESSES_PATH)?.data ?? null);
-    this.memberAddresses = new Set(boards?.servers.flatMap((it) => it.addresses.map(addressBits)));
+    this.memberAddresses = new Map(
+      boards?.servers.flatMap(({ sid, addresses }) =>
+        addresses.map((it) => [addressBits(it), sid]),
+      ),
+    );
     if (this.offersSasl && !this.aclSchemes.includes('sasl')) this.aclSchemes.push('sasl');
     for (const listener of [...this.listeners]) listener();
   }

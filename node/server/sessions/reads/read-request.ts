@@ -59,6 +59,7 @@ export interface Reader {
   readonly watcher: Watcher;
   /** Called if a requested watch was not set because of the memory limit. */
   readonly onWatchLimit: () => void;
+  readonly boardFault?: () => string | undefined;
 }
 
 export const READS: ReadonlySet<number> = new Set<OpCode>([
@@ -103,8 +104,11 @@ export function serveRead(
       const count = rootCount + countListedDescendants(tree, node);
       return writeIntReply(writer, xid, tree.lastZxid, count);
     }
-    case OpCode.whoAmI:
-      return writeWhoAmIReply(writer, xid, tree.lastZxid, loginsOf(reader.ids).map(stripSecret));
+    case OpCode.whoAmI: {
+      const users = loginsOf(reader.ids).map(stripSecret);
+      const boardFault = request.asksBoard ? reader.boardFault?.() : undefined;
+      return writeWhoAmIReply(writer, xid, tree.lastZxid, users, boardFault);
+    }
     case OpCode.addWatch:
     case OpCode.removeWatches:
     case OpCode.checkWatches:

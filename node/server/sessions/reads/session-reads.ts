@@ -160,6 +160,8 @@ export class SessionReads {
     const { replica, skipAcl } = host;
     const { anySaslUser } = host.logins;
     const { id, ids } = session;
-    return { replica, skipAcl, anySaslUser, ids, session: id, watcher: session, onWatchLimit };
+    const boardFault = () => host.boardFault(session.address);
+    const callbacks = { watcher: session, onWatchLimit, boardFault };
+    return { replica, skipAcl, anySaslUser, ids, session: id, ...callbacks };
   }
 }

@@ -34,6 +34,8 @@ export interface GuardOptions {
   readonly stopsAfterFailure: boolean;
   readonly tree: TreeOptions;
   readonly signals: Signals;
+  /** Stops the command as SIGTERM would, while the lock is still held. */
+  readonly stepDown?: AbortSignal | undefined;
 }
 
 export interface GuardResult {
@@ -46,6 +48,8 @@ const GRACE_PER_TIMEOUT = 1 / 8;
 /** Must be below the grace period, or the watchdog's deadline could be extended too late. */
 const POLL_PER_TIMEOUT = 1 / 24;
 const NOTICE_MS = 1000;
+/** A step-down has no service manager behind it, and the command may be hung. */
+const STEP_DOWN_MS_MAX = 30_000;
 /**
  * The watchdog needs the command's pid, and the command must not run without the watchdog. So a
  * shell starts first, waits for a line on fd 3, and then execs the command under the same pid. The
@@ -76,6 +80,7 @@ class GuardedProcess {
   private watchdog: Watchdog | undefined;
   private killAtMs: number | undefined;
   private killTimer: NodeJS.Timeout | undefined;
+  private stepDownTimer: NodeJS.Timeout | undefined;
   private isLost = false;
   private isDone = false;
 
@@ -89,7 +94,7 @@ class GuardedProcess {
   }
 
   async run(): Promise<GuardResult> {
-    const { lock, sessionTimeoutMs, signals } = this.options;
+    const { lock, sessionTimeoutMs, signals, stepDown } = this.options;
     const watchdog = await Watchdog.start(this.tree).catch((error) => {
       this.gate.destroy();
       throw error;
@@ -106,7 +111,8 @@ class GuardedProcess {
     // If this process is paused after the check, the watchdog kills the waiting GATE shell.
     this.checkLock();
     const { stopSignal } = signals;
-    this.gate.end(this.isLost || stopSignal !== undefined ? '' : '\n');
+    this.gate.end(this.isLost || stopSignal !== undefined || stepDown?.aborted ? '' : '\n');
+    stepDown?.addEventListener('abort', () => this.stepDown());
 
     const reachTimer = setTimeout(() => this.warnIfOutOfReach(), NOTICE_MS);
     const sharesTerminal = this.options.isForeground && isatty(0);
@@ -120,6 +126,7 @@ class GuardedProcess {
     clearInterval(timer);
     clearTimeout(reachTimer);
     clearTimeout(this.killTimer);
+    clearTimeout(this.stepDownTimer);
     process.off('SIGTSTP', onSuspend);
     this.gate.destroy();
     return { exitCode: exitCodeOf(exitCode, stopSignal), isLost: this.isLost };
@@ -127,7 +134,7 @@ class GuardedProcess {
 
   /** As with flock, the lock also covers what the command leaves running in the background. */
   private async awaitLeftovers(exitCode: number): Promise<void> {
-    const { name, stopsAfterFailure, sessionTimeoutMs, signals } = this.options;
+    const { name, stopsAfterFailure, sessionTimeoutMs, signals, stepDown } = this.options;
     const { tree } = this;
     const timer = setTimeout(() => {
       const [first] = tree.list();
@@ -138,13 +145,21 @@ class GuardedProcess {
         isDaemon && exitCode === 0 ? '; use --allow-daemons to leave daemons running' : '';
       notify(name, `waiting for the command's background processes${example}${hint}`);
     }, NOTICE_MS);
-    const isStopping = this.isLost || signals.stopSignal === 'SIGTERM';
+    const isStopping = this.isLost || signals.stopSignal === 'SIGTERM' || stepDown?.aborted;
     const mustStop = stopsAfterFailure && exitCode !== 0 && !isStopping;
     const giveUp = (): void => this.handleLockLoss('its background processes do not exit', false);
     const stopTimer = mustStop ? setTimeout(giveUp, sessionTimeoutMs / 2) : undefined;
     await (mustStop ? tree.stop(sessionTimeoutMs * GRACE_PER_TIMEOUT) : tree.awaitEmpty());
     clearTimeout(stopTimer);
     clearTimeout(timer);
+  }
+
+  private stepDown(): void {
+    if (this.isDone || this.isLost) return;
+    // Many programs abandon their cleanup on a second signal.
+    if (this.options.signals.stopSignal === undefined) this.tree.signal('SIGTERM');
+    const reason = `it has not exited ${STEP_DOWN_MS_MAX / 1000} s after SIGTERM`;
+    this.stepDownTimer = setTimeout(() => this.handleLockLoss(reason, false), STEP_DOWN_MS_MAX);
   }
 
   private warnIfOutOfReach(): void {

@@ -2,7 +2,14 @@
 
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Client, type Contender, isError, type Lock } from '../../../client/library/index.ts';
+import {
+  type Client,
+  type Contender,
+  isError,
+  type LeadOptions,
+  type Lock,
+} from '../../../client/library/index.ts';
+import { HeldLock } from '../../../client/library/recipes/held-lock.ts';
 import { CONNECT_DELAY_MS_MAX, RetryDelay } from '../../../client/session/retry-delay.ts';
 import type { TreeOptions } from '../../../server/net/local/process-tree.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
@@ -12,6 +19,7 @@ import type { ConnectionOptions } from '../../management/connection/connection-o
 import { toClientFailure } from '../../management/connection/failure.ts';
 import { openSession, withSession } from '../../management/connection/session.ts';
 import { type GuardResult, runGuarded } from './guarded-process.ts';
+import { runCheck } from './health-check.ts';
 import { printJson, printRows } from './output.ts';
 import { notFoundHint } from './program-lookup.ts';
 import { RejoinDelay } from './rejoin-delay.ts';
@@ -46,6 +54,12 @@ export interface ElectOptions extends ContenderOptions {
   readonly leader: boolean;
   readonly listen: boolean;
   readonly json: boolean;
+  readonly boardHealth: boolean;
+  readonly check?: string;
+  /** In milliseconds. */
+  readonly checkInterval: number;
+  /** In milliseconds. */
+  readonly checkTimeout: number;
 }
 
 const CANNOT_RUN: readonly number[] = [ExitCode.commandNotExecutable, ExitCode.commandNotFound];
@@ -101,21 +115,34 @@ export function runElect(
 ): Promise<number> {
   return contend('elect', path, command, options, async ({ client, signals, run }) => {
     const signal = signals.interrupted;
-    const leadOptions = { id: options.id, containerAncestors: options.containerAncestors, signal };
+    const { id, containerAncestors, boardHealth, check } = options;
+    const leadOptions: LeadOptions = {
+      ...{ id, containerAncestors, signal, boardHealth },
+      ...(check !== undefined && {
+        check: (call) => runCheck(check, call),
+        checkIntervalMs: options.checkInterval,
+        checkTimeoutMs: options.checkTimeout,
+      }),
+      onHealth: (message) => notify('elect', message),
+    };
     const rejoin = new RejoinDelay();
     for (;;) {
       let startedMs = 0;
+      const stepDown = new AbortController();
       const { exitCode, isLost, releaseError } = await hold(
         (work) => client.lead(path, leadOptions, work),
         (term) => {
           notify('elect', `leading ${path} with token ${term.token}`);
           startedMs = performance.now();
-          return run(term);
+          if (term instanceof HeldLock) term.onStepDown = () => stepDown.abort();
+          return run(term, stepDown.signal);
         },
       );
       if (signals.stopSignal !== undefined) return isLost ? ExitCode.lockLost : exitCode;
-      if (!isLost && CANNOT_RUN.includes(exitCode)) return exitCode;
+      const hasSteppedDown = stepDown.signal.aborted;
+      if (!isLost && !hasSteppedDown && CANNOT_RUN.includes(exitCode)) return exitCode;
       if (releaseError !== undefined) throw releaseError;
+      if (hasSteppedDown) continue;
       const delayMs = rejoin.nextMs(startedMs, performance.now(), isLost);
       if (delayMs === 0) continue;
       const cause = isLost
@@ -146,7 +173,7 @@ export function runShowLeader(path: string, options: ElectOptions): Promise<numb
 interface Contention {
   readonly client: Client;
   readonly signals: Signals;
-  run(lock: Lock): Promise<GuardResult>;
+  run(lock: Lock, stepDown?: AbortSignal): Promise<GuardResult>;
 }
 
 /** Runs the command in a callback, for which the library keeps a lost lock's znode to the end. */
@@ -185,12 +212,12 @@ async function contend(
     try {
       client = await connectContender(name, path, options, signals.interrupted);
       const connected = client;
-      const run = async (lock: Lock): Promise<GuardResult> => {
+      const run: Contention['run'] = async (lock, stepDown) => {
         const { sessionTimeoutMs } = connected;
         const isForeground = options.foreground;
         const stopsAfterFailure = name === 'elect';
         const guard = { name, command, lock, sessionTimeoutMs, isForeground, signals };
-        const result = await runGuarded({ ...guard, tree: options, stopsAfterFailure });
+        const result = await runGuarded({ ...guard, tree: options, stopsAfterFailure, stepDown });
         const hint = result.exitCode === ExitCode.commandNotFound && notFoundHint(command);
         if (hint) notify(name, hint);
         return result;

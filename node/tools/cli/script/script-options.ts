@@ -145,9 +145,19 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     .option('--leader', "print the leader's id instead of running a command", false)
     .option('--listen', 'like --leader, and again after each change', false)
     .option('--json', 'print the leader as JSON', false)
+    .option('--no-board-health', 'lead even on a degraded board while healthy contenders wait')
+    .option('--check <command>', 'a shell command that fails while this contender is unhealthy')
+    .addOption(durationOption('--check-interval', 'the pause between checks', '5s', 100))
+    .addOption(durationOption('--check-timeout', 'how long a check may take', '5s', 100))
     .action(async (path: string, command: string[], options: ElectOptions, self: Command) => {
       if ([command.length > 0, options.leader, options.listen].filter(Boolean).length !== 1) {
         self.error('error: give exactly one of "-- COMMAND", --leader and --listen');
+      }
+      const isTimed = ['checkInterval', 'checkTimeout'].some(
+        (name) => self.getOptionValueSource(name) !== 'default',
+      );
+      if (options.check === undefined ? isTimed : options.check.trim() === '') {
+        self.error("error: --check needs a command, as in --check 'test -e /dev/ttyUSB0'");
       }
       const { runElect, runShowLeader } = await import('./lock-command.ts');
       setExitCode(

@@ -8,6 +8,7 @@ import {
   IDENTIFIER_CHARS_MAX,
   LockReader,
 } from '../../../../core/locks/lock-reader.ts';
+import { problemOfTwin, twinOf } from '../../../../core/locks/twins.ts';
 import type { DataTree } from '../../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../../core/tree/table/znode.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
@@ -99,8 +100,9 @@ export class LockQuery {
     const { access, addressOf } = this.options;
     const { path } = node;
     if (!access.canRead(node.acl)) return { path, ...state };
-    const identifier = readIdentifier(node);
+    const identifier = readText(node)?.slice(0, IDENTIFIER_CHARS_MAX);
     const address = addressOf(node);
+    const problem = this.readProblem(path);
     return {
       path,
       ...state,
@@ -108,12 +110,21 @@ export class LockQuery {
       session: String(node.ephemeralOwner),
       ...(identifier !== undefined && { identifier }),
       ...(address !== undefined && { address }),
+      ...(problem !== undefined && { problem }),
     };
+  }
+
+  private readProblem(path: string): string | undefined {
+    const { tree, access } = this.options;
+    const twinPath = twinOf(path);
+    const twin = twinPath === undefined ? undefined : tree.get(twinPath);
+    if (twin === undefined || !access.canRead(twin.acl)) return undefined;
+    return problemOfTwin(readText(twin) ?? '')?.slice(0, IDENTIFIER_CHARS_MAX);
   }
 }
 
 /** Undefined unless the data is a short text. */
-function readIdentifier(node: Znode): string | undefined {
+function readText(node: Znode): string | undefined {
   const data = node.dataLength > IDENTIFIER_BYTES_MAX ? null : node.dataView;
-  return (data && decodeText(data)?.slice(0, IDENTIFIER_CHARS_MAX)) || undefined;
+  return (data && decodeText(data)) || undefined;
 }

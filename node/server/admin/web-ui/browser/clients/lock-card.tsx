@@ -73,7 +73,7 @@ export function holderLabel({ kind }: Pick<Lock, 'kind'>): string {
 }
 
 function ContenderRow(props: { readonly contender: Contender; readonly label: string }): VNode {
-  const { isHolder, mode, ctime, session, identifier, address } = props.contender;
+  const { isHolder, mode, ctime, session, identifier, address, problem } = props.contender;
   const name = identifier ?? address;
   return (
     <li class={isHolder ? 'good' : 'unknown'}>
@@ -86,6 +86,11 @@ function ContenderRow(props: { readonly contender: Contender; readonly label: st
         )}
         {address !== undefined && address !== name && <span class="quiet"> · {address}</span>}
         {mode !== undefined && <span class="quiet"> · {mode} lock</span>}
+        {problem !== undefined && (
+          <p class="note warn">
+            {isHolder ? 'Unhealthy' : 'Stands back'}: {printable(problem)}
+          </p>
+        )}
         {ctime !== undefined && (
           <p class="quiet">
             {session === undefined ? <span>no session</span> : <SessionLink id={session} />}
