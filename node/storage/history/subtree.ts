@@ -52,7 +52,7 @@ export function applyChange(subtree: Subtree, change: Change): void {
   }
 }
 
-export function isEphemeral(znode: ZnodeRecord | undefined): boolean {
+export function isEphemeral(znode: Pick<ZnodeRecord, 'ephemeralOwner'> | undefined): boolean {
   return znode !== undefined && ownerKind(znode.ephemeralOwner) === 'session';
 }
 

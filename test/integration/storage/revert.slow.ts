@@ -9,13 +9,13 @@ import { aclText, parseAcl } from '../../../node/common/formats/acl-text.ts';
 import { shellQuote } from '../../../node/common/formats/shell-quote.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { formatZxid } from '../../../node/core/zxid.ts';
+import { listSteps } from '../../../node/server/changes/steps.ts';
+import { Writer } from '../../../node/server/changes/writer.ts';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { ReadScope } from '../../../node/storage/history/read-scope.ts';
 import { Timeline } from '../../../node/storage/history/timeline.ts';
 import { resolvePicketDirectories } from '../../../node/storage/offline/config-directories.ts';
 import { planRevert } from '../../../node/tools/cli/history/revert-plan.ts';
-import { listSteps } from '../../../node/tools/cli/history/revert-steps.ts';
-import { RevertWriter } from '../../../node/tools/cli/history/revert-writer.ts';
 import { isInstalled } from '../../../node/tools/lab/boards/commands.ts';
 import { digestUser } from '../../../node/tools/lab/clients/identity.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
@@ -289,7 +289,11 @@ describe('beside a running server', () => {
       return result;
     });
     const paths = Object.keys(rivals);
-    const writer = new RevertWriter(client, options.requestBytesMax);
+    const writer = new Writer(client, {
+      batchStepsMax: 1,
+      batchBytesMax: 0xfffff,
+      isStrict: false,
+    });
     // Alone in a batch, no znode is checked again after another one has failed.
     for (const action of plan.actions)
       await writer.run(listSteps({ ...plan, actions: [action] }, options), () => {});

@@ -1,4 +1,4 @@
-/** The wording that `picket history` and `picket revert` share. `print` escapes the results. */
+/** The wording that `picket history`, `revert` and `apply` share. `print` escapes the results. */
 import { isUtf8 } from 'node:buffer';
 import { aclText } from '../../../common/formats/acl-text.ts';
 import { formatLocalTime } from '../../../common/formats/local-time.ts';

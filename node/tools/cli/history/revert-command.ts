@@ -16,11 +16,13 @@ import { ErrorCode } from '../../../core/request/error-code.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import { isInSubtree } from '../../../core/tree/path.ts';
 import { formatZxid, type Zxid } from '../../../core/zxid.ts';
+import { listSteps } from '../../../server/changes/steps.ts';
+import { Writer } from '../../../server/changes/writer.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { Timeline } from '../../../storage/history/timeline.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { peekJournalId } from '../../../storage/replica/ensemble-file.ts';
-import { askYesOrNo } from '../../management/command/ask.ts';
+import { confirmWrite } from '../../management/command/ask.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { POLL_MS } from '../../management/command/poll.ts';
 import type { Progress } from '../../management/command/progress.ts';
@@ -38,7 +40,6 @@ import { formatAgo, parseWhen, settleNumber } from '../common/when.ts';
 import { BoardPast, type NamedBackup, type PastOptions } from './board-past.ts';
 import { countZnodes, describeJournalStart } from './history-text.ts';
 import { planRevert, type RevertPlan } from './revert-plan.ts';
-import { listSteps } from './revert-steps.ts';
 import { describeStored, findTarget, type RevertTarget, SKEW_MS_MAX } from './revert-target.ts';
 import {
   describeActions,
@@ -47,7 +48,6 @@ import {
   describeObstacles,
   describeSkipped,
 } from './revert-text.ts';
-import { RevertWriter } from './revert-writer.ts';
 
 export interface RevertOptions extends PastOptions, Omit<ConnectionOptions, 'config'> {
   readonly to?: string;
@@ -65,6 +65,8 @@ interface Server {
 }
 
 const TIMEOUT_MS = 10_000;
+const BATCH_STEPS_MAX = 200;
+const BATCH_BYTES_MAX = 256 * 1024;
 const OTHER_BOARD = 'Run this command on a board that serves';
 
 export function runRevert(root: string, options: RevertOptions): Promise<number> {
@@ -128,7 +130,7 @@ export function runRevert(root: string, options: RevertOptions): Promise<number>
     const finish = formatFinish(root, target.state === named ? null : target.state.zxid, options);
     print('', `To finish after an interruption: ${finish}`);
     print(`To undo this revert: ${formatUndo(root, plan, end, options)}`);
-    await confirm(options);
+    if (!options.yes) await confirmWrite('revert');
     await write(plan, server, finish, progress);
     const count = countZnodes(plan.actions.length);
     if (obstacles.length > 0)
@@ -191,14 +193,6 @@ async function readPresent(
   }
 }
 
-async function confirm({ yes }: RevertOptions): Promise<void> {
-  if (yes) return;
-  if (!process.stdin.isTTY)
-    throw new CommandError('nothing was changed. To revert without a terminal, pass --yes');
-  if (!(await askYesOrNo('Revert?')))
-    throw new CommandError('the revert was not confirmed. Nothing was changed');
-}
-
 /** Rejects with a CommandError unless every step was applied. */
 async function write(
   plan: RevertPlan,
@@ -212,7 +206,12 @@ async function write(
     const steps = listSteps(plan, { isSuper: schemes.includes('super'), requestBytesMax });
     const isAnonymous = schemes.every((it) => it === 'ip' || it === 'world');
     if (isAnonymous && steps.finalAcls.length > 0) await client.addAuth('digest', fallbackLogin);
-    const writer = new RevertWriter(client, requestBytesMax);
+    const writer = new Writer(client, {
+      batchStepsMax: BATCH_STEPS_MAX,
+      batchBytesMax: Math.min(BATCH_BYTES_MAX, requestBytesMax),
+      // One busy znode must not keep the rest from coming back.
+      isStrict: false,
+    });
     const cause = await writer
       .run(steps, (fraction) => progress.show('Writing', fraction))
       .catch((error) => (error instanceof ZooKeeperError ? error.message : Promise.reject(error)));

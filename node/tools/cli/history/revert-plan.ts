@@ -1,8 +1,14 @@
 /** Compares a subtree with an earlier state of it, and decides what `picket revert` changes. */
-import type { MultiOp } from '../../../core/request/requests.ts';
-import { isPrivate } from '../../../core/tree/acl/inheritance.ts';
 import { isInSubtree, parentOf } from '../../../core/tree/path.ts';
 import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
+import {
+  type Action,
+  ancestorsOfAll,
+  type Counter,
+  type Plan,
+  Planner,
+} from '../../../server/changes/planner.ts';
+import { estimateBytes } from '../../../server/changes/steps.ts';
 import {
   isEphemeral,
   isSameAcl,
@@ -10,39 +16,14 @@ import {
   type Subtree,
 } from '../../../storage/history/subtree.ts';
 
-/** `recreate`: no request changes the type of a znode, so it and its descendants are replaced. */
-export interface Replacement {
-  readonly kind: 'change' | 'recreate';
-  readonly path: string;
-  readonly old: ZnodeRecord;
-  readonly now: ZnodeRecord;
-}
-
-export type Action =
-  | { readonly kind: 'create'; readonly path: string; readonly old: ZnodeRecord }
-  | { readonly kind: 'delete'; readonly path: string; readonly now: ZnodeRecord }
-  | Replacement;
-
 export interface PlanOptions {
   readonly deletesNew: boolean;
   readonly requestBytesMax: number;
 }
 
-/** A parent whose sequence counter would be too low for the sequential children that it gets. */
-export interface Counter {
-  readonly path: string;
-  /** How many numbers it has to skip. */
-  readonly shortfall: number;
-}
-
-export interface RevertPlan {
-  /** Parents first, then in their original order. */
-  readonly actions: readonly Action[];
-  /** The counters to advance, and those that are too far behind for that. */
-  readonly counters: readonly Counter[];
+export interface RevertPlan extends Required<Plan> {
+  /** The counters that are too far behind to advance. */
   readonly lowCounters: readonly Counter[];
-  /** Under these, a closed ensemble gives a new znode their ACL instead of the open one. */
-  readonly privateParents: ReadonlySet<string>;
   /** Created since, and not to be deleted. */
   readonly newer: readonly string[];
   /** Created since, but above an ephemeral znode. */
@@ -59,7 +40,6 @@ export interface RevertPlan {
 
 /** Skipping a number costs a create and a delete, which watches and MQTT also see. */
 const SKIPPED_NUMBERS_MAX = 20_000;
-export const PLACEHOLDER_NAME = 'picket-revert-placeholder';
 const RECREATED_ZNODES_MAX = 1000;
 
 export function isRevertible(path: string, root: string): boolean {
@@ -76,22 +56,23 @@ export function planRevert(
   const lastingIn = (subtree: Subtree): Subtree =>
     new Map([...subtree].filter(([path, it]) => isRevertible(path, root) && !isEphemeral(it)));
   const [olds, nows] = [lastingIn(past), lastingIn(present)];
-  for (const path of olds.has(root) ? ancestorsOf(root) : []) {
+  for (const path of olds.has(root) ? ancestorsOfAll([root]) : []) {
     const old = past.get(path);
     if (old !== undefined && !present.has(path)) olds.set(path, old);
   }
-  const ephemerals = new Set([...present.keys()].filter((it) => isEphemeral(present.get(it))));
-  const aboveEphemerals = new Set([...ephemerals].flatMap(ancestorsOf));
+  const ephemerals = [...present.keys()].filter((it) => isEphemeral(present.get(it)));
+  const aboveEphemerals = ancestorsOfAll(ephemerals);
   const taken = deletesNew ? new Set() : findNewSequentials(past, present);
   const isTaken = (path: string): boolean =>
-    taken.size > 0 && [path, ...ancestorsOf(path)].some((it) => taken.has(it));
+    taken.size > 0 && [path, ...ancestorsOfAll([path])].some((it) => taken.has(it));
   const blockedBySequentials = [...olds.keys()].filter(isTaken);
   for (const path of blockedBySequentials) olds.delete(path);
-  const added = [...nows.values()].filter(({ path }) => !olds.has(path));
-  const aboveNewer = new Set(deletesNew ? [] : added.flatMap(({ path }) => ancestorsOf(path)));
-  const actions: Action[] = [];
-  const [newer, blockedByEphemerals, blockedByNewer]: [string[], string[], string[]] = [[], [], []];
-  const [blockedBySize, inUse]: [string[], string[]] = [[], []];
+  const added = parentsFirst([...nows.values()].filter(({ path }) => !olds.has(path)));
+  const newer = deletesNew ? [] : added.map(({ path }) => path);
+  const aboveNewer = ancestorsOfAll(newer);
+  const planner = new Planner((path) => present.get(path));
+  const blockedByEphemerals: string[] = [];
+  const [blockedByNewer, blockedBySize]: [string[], string[]] = [[], []];
   const recreated = new Set<string>();
   let sizes: Map<string, number> | undefined;
   const isTooLarge = (path: string): boolean => {
@@ -105,9 +86,7 @@ export function planRevert(
     const { path } = old;
     const now = nows.get(path);
     if (now === undefined) {
-      if ([path, ...ancestorsOf(path)].some((it) => ephemerals.has(it)))
-        blockedByEphemerals.push(path);
-      else actions.push({ kind: 'create', path, old });
+      planner.add(old);
       continue;
     }
     const hasOtherType = !old.ephemeralOwner.equals(now.ephemeralOwner);
@@ -115,31 +94,21 @@ export function planRevert(
     else if (hasOtherType && aboveNewer.has(path)) blockedByNewer.push(path);
     else if (hasOtherType && isTooLarge(path)) blockedBySize.push(path);
     else if (hasOtherType || recreated.has(parentOf(path))) recreated.add(path);
-    if (recreated.has(path)) actions.push({ kind: 'recreate', path, old, now });
-    else if (!isSameData(old.data, now.data) || !isSameAcl(old.acl, now.acl))
-      actions.push({ kind: 'change', path, old, now });
+    planner.add(old, recreated.has(path));
   }
-  for (const now of parentsFirst(added)) {
-    const { path } = now;
-    if (!deletesNew) newer.push(path);
-    else if (aboveEphemerals.has(path)) inUse.push(path);
-    else actions.push({ kind: 'delete', path, now });
-  }
-  const counters = planCounters(actions, olds, past, present);
-  const privateParents = new Set(
-    [...new Set(actions.map(({ path }) => parentOf(path)))].filter((path) =>
-      [past, present].some((state) => isPrivate(state.get(path)?.acl ?? [])),
-    ),
-  );
-  const blocked = { blockedBySequentials, blockedByEphemerals, blockedByNewer, blockedBySize };
-  return { actions, ...counters, privateParents, newer, inUse, ...blocked };
-}
-
-/** An upper bound for a request. */
-export function estimateBytes(op: MultiOp | ZnodeRecord): number {
-  const aclBytes = 'acl' in op ? Buffer.byteLength(JSON.stringify(op.acl)) : 0;
-  const dataBytes = 'data' in op ? (op.data?.length ?? 0) : 0;
-  return 64 + Buffer.byteLength(op.path) + aclBytes + dataBytes;
+  const inUse = deletesNew ? planner.delete(added, ephemerals) : [];
+  const { actions, privateParents } = planner;
+  return {
+    actions,
+    ...planCounters(actions, olds, past, present),
+    privateParents,
+    newer,
+    inUse,
+    blockedBySequentials,
+    blockedByEphemerals: [...blockedByEphemerals, ...planner.blocked],
+    blockedByNewer,
+    blockedBySize,
+  };
 }
 
 /**
@@ -153,7 +122,7 @@ function findNewSequentials(past: Subtree, present: Subtree): Set<string> {
     const old = past.get(path);
     const isOld =
       old && isSameData(old.data, data) && isSameAcl(old.acl, acl.slice(0, old.acl.length));
-    for (const it of isOld ? [] : [path, ...ancestorsOf(path)]) {
+    for (const it of isOld ? [] : [path, ...ancestorsOfAll([path])]) {
       const isRecreated = past.has(it) && past.get(it)?.czxid !== present.get(it)?.czxid;
       if (isRecreated && sequenceNumberOf(it, present) >= 0) found.add(it);
     }
@@ -173,7 +142,7 @@ function measureSubtrees(znodes: readonly ZnodeRecord[], bytesMax: number): Map<
   for (const znode of znodes) {
     const bytes = estimateBytes(znode) + estimateBytes({ ...znode, data: null });
     const share = Math.max(bytes / bytesMax, 1 / RECREATED_ZNODES_MAX);
-    for (const path of [znode.path, ...ancestorsOf(znode.path)])
+    for (const path of [znode.path, ...ancestorsOfAll([znode.path])])
       shares.set(path, (shares.get(path) ?? 0) + share);
   }
   return shares;
@@ -213,12 +182,6 @@ function planCounters(
     (isAffordable ? counters : lowCounters).push({ path, shortfall });
   }
   return { counters, lowCounters };
-}
-
-function ancestorsOf(path: string): string[] {
-  const ancestors: string[] = [];
-  for (let at = path; at !== '/'; at = parentOf(at)) ancestors.push(parentOf(at));
-  return ancestors;
 }
 
 /** A parent is never younger than its child, and has the shorter path. */

@@ -2,6 +2,7 @@
 import { formatLocalTime } from '../../../common/formats/local-time.ts';
 import { nameOf, parentOf } from '../../../core/tree/path.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../../../core/zxid.ts';
+import { PLACEHOLDER_NAME } from '../../../server/changes/steps.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import type { Moment } from '../../../storage/history/stored-states.ts';
 import { type Change, isEphemeral, isSameZnode } from '../../../storage/history/subtree.ts';
@@ -9,7 +10,7 @@ import type { State, Timeline } from '../../../storage/history/timeline.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import type { When } from '../common/when.ts';
 import { describeBeginning, describeCopy, formatMoment } from './history-text.ts';
-import { isRevertible, PLACEHOLDER_NAME } from './revert-plan.ts';
+import { isRevertible } from './revert-plan.ts';
 
 export interface RevertTarget {
   readonly state: State;

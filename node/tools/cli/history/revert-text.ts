@@ -1,5 +1,6 @@
-/** The preview of `picket revert`, and its report of what it skipped. */
-import { isSameAcl, isSameData } from '../../../storage/history/subtree.ts';
+/** The preview of `picket revert` and `apply`, and the report of what a revert has skipped. */
+import type { Action, Plan } from '../../../server/changes/planner.ts';
+import type { SkipReason } from '../../../server/changes/writer.ts';
 import { formatTable } from '../common/table-lines.ts';
 import {
   countZnodes,
@@ -8,14 +9,18 @@ import {
   formatReplacement,
   formatType,
 } from './history-text.ts';
-import type { Action, RevertPlan } from './revert-plan.ts';
-import type { SkipReason } from './revert-writer.ts';
+import type { RevertPlan } from './revert-plan.ts';
 
 const ACTIONS_SHOWN_MAX = 20;
 const PATHS_SHOWN_MAX = 3;
 const KINDS = ['delete', 'change', 'recreate', 'create'] as const;
 
-export function describeActions({ actions }: RevertPlan, showsAll: boolean): string[] {
+/** `detail` gives the lines below an action's. */
+export function describeActions(
+  { actions }: Plan,
+  showsAll: boolean,
+  detail = (_: Action): string[] => [],
+): string[] {
   if (actions.length === 0) return [];
   // What is lost comes first, where a long list does not hide it.
   const sorted = actions.toSorted((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind));
@@ -25,8 +30,9 @@ export function describeActions({ actions }: RevertPlan, showsAll: boolean): str
     const count = actions.filter((it) => it.kind === kind).length;
     return count === 0 ? [] : `${countZnodes(count)} to ${kind}`;
   });
+  const rows = formatTable(shown.map((it) => [it.kind, it.path, describeAction(it)]));
   return [
-    ...formatTable(shown.map((it) => [it.kind, it.path, describeAction(it)])),
+    ...shown.flatMap((it, index) => [rows[index] ?? '', ...detail(it)]),
     ...(hidden > 0 ? [`  … and ${hidden} more, which --dry-run lists`] : []),
     '',
     `${counts.join(', ')}.`,
@@ -83,26 +89,26 @@ export function describeInterim(paths: ReadonlySet<string>): string[] {
   return [`Until it is finished, these may have a stricter ACL: ${listPaths([...paths])}`];
 }
 
-function note(paths: readonly string[], text: string): string[] {
+export function note(paths: readonly string[], text: string): string[] {
   return paths.length === 0 ? [] : [`${text}: ${listPaths(paths)}`];
 }
 
-function listPaths(paths: readonly string[]): string {
+export function listPaths(paths: readonly string[]): string {
   const hidden = paths.length - PATHS_SHOWN_MAX;
   return paths.slice(0, PATHS_SHOWN_MAX).join(', ') + (hidden > 0 ? ` and ${hidden} more` : '');
 }
 
 function describeAction(action: Action): string {
   if (action.kind === 'create' || action.kind === 'delete') {
-    const { data, acl, ephemeralOwner } = action.kind === 'create' ? action.old : action.now;
+    const { data, acl, ephemeralOwner } = action.kind === 'create' ? action.wanted : action.now;
     return formatContent(data, acl, ephemeralOwner);
   }
-  const { old, now } = action;
-  const [oldType, nowType] = [formatType(old.ephemeralOwner), formatType(now.ephemeralOwner)];
+  const { wanted, now } = action;
+  const [type, nowType] = [formatType(wanted.ephemeralOwner), formatType(now.ephemeralOwner)];
   return [
-    isSameData(old.data, now.data) ? [] : formatReplacement(now.data, old.data),
-    oldType === nowType ? [] : `${nowType} -> ${oldType}`,
-    isSameAcl(old.acl, now.acl) ? [] : `${formatAcl(now.acl)} -> ${formatAcl(old.acl)}`,
+    action.hasOtherData ? formatReplacement(now.data, wanted.data) : [],
+    type === nowType ? [] : `${nowType} -> ${type}`,
+    action.hasOtherAcl ? `${formatAcl(now.acl)} -> ${formatAcl(wanted.acl)}` : [],
   ]
     .flat()
     .join(', ');

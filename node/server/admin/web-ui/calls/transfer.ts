@@ -2,24 +2,22 @@
  * Subtree export and import as JSON. An import never deletes a znode or changes an existing ACL.
  */
 import { createHash } from 'node:crypto';
-import { createRequest } from '../../../../client/session/create-request.ts';
-import { OpCode } from '../../../../core/request/op-code.ts';
-import { CreateMode, type MultiOp } from '../../../../core/request/requests.ts';
 import { fixupAcl } from '../../../../core/tree/acl/access.ts';
 import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../../core/tree/acl/acl.ts';
 import { ownerKind } from '../../../../core/tree/owner.ts';
 import { childPath, parentOf } from '../../../../core/tree/path.ts';
-import type { Data } from '../../../../core/tree/txn.ts';
+import { type Action, Planner, type Present } from '../../../changes/planner.ts';
+import { listSteps } from '../../../changes/steps.ts';
 import { VALID_ACL_RULE } from '../../../http/client-errors.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import type { Export, ExportedZnode, ImportPlan } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 import { BYTES_PER_UNIT, type Scan } from '../queries/scan.ts';
-import { checkRequestSize, writeAll } from './batches.ts';
+import { checkRequestSize, writeSteps } from './batches.ts';
 import type { ApiCall } from './call.ts';
 import { walkSubtree } from './subtree-walk.ts';
-import { encodeAcl, encodeContent, parseAcl, parseData, parseFields, parsePath } from './values.ts';
+import { encodeAcl, encodeContent, parseExported } from './values.ts';
 
 const { subtreeBytesMax, subtreeZnodesMax } = WEB_UI_LIMITS;
 const REMEDY = 'export it in parts, or back up the whole tree';
@@ -88,40 +86,52 @@ export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
   }
   return await call.runLimited('subtrees', async () => {
     const size = znodes.length * WorkUnits.znode;
-    const { ops, ignoredAcls, plan } = await call.scan(size, () => planImport(call, znodes));
+    const { actions, ignoredAcls, plan } = await call.scan(size, () => planImport(call, znodes));
     const approvedPlan = call.query.get('plan');
-    if (approvedPlan === plan) await writeAll(call, ops);
-    else if (approvedPlan !== null) {
+    if (approvedPlan === plan) {
+      // The plan has checked the permissions and sizes, so each znode takes one operation.
+      const caller = { isSuper: false, requestBytesMax: Infinity, grantedBy: () => Perms.all };
+      await writeSteps(call, listSteps({ actions }, caller).writes.flat());
+    } else if (approvedPlan !== null) {
       throw new HttpError(409, 'Nothing was imported: the tree has changed since the review.');
     }
-    const changed = ops.filter(({ type }) => type === OpCode.setData).map(({ path }) => path);
-    const created = ops.filter(({ type }) => type !== OpCode.setData).map(({ path }) => path);
-    return { created, changed, equal: znodes.length - ops.length, ignoredAcls, plan };
+    const changed = actions.filter(({ kind }) => kind === 'change').map(({ path }) => path);
+    const created = actions.filter(({ kind }) => kind === 'create').map(({ path }) => path);
+    return { created, changed, equal: znodes.length - actions.length, ignoredAcls, plan };
   });
 }
 
-type Plan = Pick<ImportPlan, 'ignoredAcls' | 'plan'> & { readonly ops: readonly MultiOp[] };
+type Plan = Pick<ImportPlan, 'ignoredAcls' | 'plan'> & { readonly actions: readonly Action[] };
 
 function* planImport(call: ApiCall, znodes: unknown[]): Scan<Plan> {
-  const ops: MultiOp[] = [];
+  const planner = new Planner((path) => findPresent(call, path));
   const ignoredAcls: string[] = [];
   const hash = createHash('sha256');
   const acls = new Map<string, AclList>();
   let writtenBytes = 0;
   for (const [index, value] of znodes.entries()) {
-    const { path, data, flags, acl: importedAcl } = parseZnode(call, value, `znodes[${index}]`);
-    if (acls.has(path)) throw new HttpError(400, `znodes[${index}] repeats the path ${path}.`);
+    const field = `znodes[${index}]`;
+    const { path, data, ephemeralOwner, acl: entries } = parseExported(value, field, call.path);
+    const importedAcl = entries && resolveAcl(call, entries, field);
+    if (acls.has(path)) throw new HttpError(400, `${field} repeats the path ${path}.`);
     const node = call.tree.get(path) && call.requireReadable(path);
     const parentAcl = acls.get(parentOf(path)) ?? call.requireZnode(parentOf(path)).acl;
     const acl = node?.acl ?? importedAcl ?? parentAcl;
     acls.set(path, acl);
     if (node && importedAcl && !isSameAcl(call, importedAcl, acl)) ignoredAcls.push(path);
-    if (node === undefined) {
-      if (!call.access.allows(parentAcl, Perms.create)) throw forbiddenError('create', path);
-      ops.push(createRequest(OpCode.create, path, data, { acl, flags }));
-    } else if (Buffer.compare(node.dataView ?? EMPTY, data ?? EMPTY) !== 0) {
-      if (!call.access.allows(acl, Perms.write)) throw forbiddenError('change', path);
-      ops.push({ type: OpCode.setData, path, data, version: node.version });
+    // An entry without data also matches an empty znode.
+    const change = data?.length || node?.dataLength ? { path, data } : { path };
+    const action = planner.add(node ? change : { path, data, acl, ephemeralOwner });
+    if (planner.blocked.size > 0) {
+      throw new HttpError(409, `Nothing was imported: ${path} or its parent is ephemeral.`);
+    }
+    const isAllowed = () =>
+      call.access.allows(node ? acl : parentAcl, node ? Perms.write : Perms.create);
+    if (action !== undefined && !isAllowed()) {
+      throw new HttpError(
+        403,
+        `Nothing was imported: you lack permission to ${action.kind} ${path}.`,
+      );
     }
     hash.update(`${path}\n${node?.mzxid}\n`);
     const bytes = checkRequestSize(call, { path, data, acl });
@@ -131,47 +141,19 @@ function* planImport(call: ApiCall, znodes: unknown[]): Scan<Plan> {
     }
     yield 4 * WorkUnits.znode + bytes / BYTES_PER_UNIT;
   }
-  return { ops, ignoredAcls, plan: hash.digest('hex') };
+  return { actions: planner.actions, ignoredAcls, plan: hash.digest('hex') };
 }
 
-const EMPTY = new Uint8Array(0);
-
-interface Imported {
-  readonly path: string;
-  readonly data: Data;
-  readonly flags: number;
-  readonly acl: AclList | undefined;
+/** Its data is not copied, so the bytes are valid only within this time slice. */
+function findPresent({ tree }: ApiCall, path: string): Present | undefined {
+  const node = tree.get(path);
+  if (node === undefined) return undefined;
+  const { dataView: data, acl, ephemeralOwner, czxid, version, aversion } = node;
+  return { path, data, acl, ephemeralOwner, czxid, version, aversion };
 }
 
-function parseZnode(call: ApiCall, value: unknown, field: string): Imported {
-  const fields = parseFields(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
-  const { path: relativePath, isContainer, acl: entries } = fields;
-  if (typeof relativePath !== 'string' || relativePath.startsWith('/')) {
-    throw new HttpError(400, `${field}.path must be relative, like "a/b", or "" for the root.`);
-  }
-  const acl =
-    entries === undefined
-      ? undefined
-      : fixupAcl(
-          parseAcl(entries, `${field}.acl`, null),
-          call.caller.ids,
-          undefined,
-          call.ui.runtime.clients.access.aclSchemes,
-        );
-  if (typeof acl === 'number') {
-    throw new HttpError(400, `${field}.acl ${VALID_ACL_RULE}.`);
-  }
-  return {
-    path:
-      relativePath === ''
-        ? call.path
-        : parsePath(childPath(call.path, relativePath), `${field}.path`),
-    data: parseData(fields, field),
-    flags: isContainer === true ? CreateMode.container : CreateMode.persistent,
-    acl,
-  };
-}
-
-function forbiddenError(verb: string, path: string): HttpError {
-  return new HttpError(403, `Nothing was imported: you lack permission to ${verb} ${path}.`);
+function resolveAcl({ caller, ui }: ApiCall, entries: AclList, field: string): AclList {
+  const acl = fixupAcl(entries, caller.ids, undefined, ui.runtime.clients.access.aclSchemes);
+  if (typeof acl !== 'number') return acl;
+  throw new HttpError(400, `${field}.acl ${VALID_ACL_RULE}.`);
 }

@@ -3,8 +3,10 @@
 import { isObject, type JsonObject } from '../../../../common/formats/json.ts';
 import { isValidId } from '../../../../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../../../../core/tree/acl/acl.ts';
-import { PATH_LENGTH_MAX, validatePath } from '../../../../core/tree/path.ts';
+import { CONTAINER_OWNER } from '../../../../core/tree/owner.ts';
+import { childPath, PATH_LENGTH_MAX, validatePath } from '../../../../core/tree/path.ts';
 import type { Data } from '../../../../core/tree/txn.ts';
+import type { Wanted } from '../../../changes/planner.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { computeAuthDigest } from '../../../sessions/authentication.ts';
 import type { AclEntry, Content } from '../api-types.ts';
@@ -46,6 +48,25 @@ export function parseData({ text, base64 }: JsonObject, field: string): Data {
     if (data.toString('base64') === base64) return data;
   }
   throw new HttpError(400, `${field} must have either text (a string) or valid base64.`);
+}
+
+/** One of an export's `znodes`, for an import at `root`. */
+export function parseExported(
+  value: unknown,
+  field: string,
+  root: string,
+): Wanted & { readonly data: Data } {
+  const fields = parseFields(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
+  const { path, isContainer, acl } = fields;
+  if (typeof path !== 'string' || path.startsWith('/')) {
+    throw new HttpError(400, `${field}.path must be relative, like "a/b", or "" for the root.`);
+  }
+  return {
+    path: path === '' ? root : parsePath(childPath(root, path), `${field}.path`),
+    data: parseData(fields, field),
+    acl: acl === undefined ? undefined : parseAcl(acl, `${field}.acl`, null),
+    ephemeralOwner: isContainer === true ? CONTAINER_OWNER : undefined,
+  };
 }
 
 const ID_FORMS: ReadonlyMap<string, string> = new Map([

@@ -1,20 +1,27 @@
 /**
- * Sends the steps of a revert, in batches. A znode that has changed since the preview, or that this
- * client may not write, is skipped, so that one busy znode does not keep the rest from coming back.
+ * Sends steps in batches, whose writes are one transaction each. A znode that has changed since the
+ * preview, or that this client may not write, is skipped.
  */
-import { MultiError, ZooKeeperError } from '../../../client/session/client-error.ts';
-import type { ZooKeeperClient } from '../../../client/session/zookeeper-client.ts';
-import { ErrorCode } from '../../../core/request/error-code.ts';
-import { OpCode } from '../../../core/request/op-code.ts';
-import { parentOf } from '../../../core/tree/path.ts';
-import { estimateBytes } from './revert-plan.ts';
-import type { AclStep, Expected, RevertSteps, WriteStep } from './revert-steps.ts';
+import { MultiError, ZooKeeperError } from '../../client/session/client-error.ts';
+import type { ZooKeeperClient } from '../../client/session/zookeeper-client.ts';
+import { ErrorCode } from '../../core/request/error-code.ts';
+import { OpCode } from '../../core/request/op-code.ts';
+import { parentOf } from '../../core/tree/path.ts';
+import { type AclStep, type Expected, estimateBytes, type Steps, type WriteStep } from './steps.ts';
 
 export type SkipReason = 'changed' | 'denied' | 'invalidAcl' | 'untried';
 
-/** A server applies a multi in one go, and a small board must not miss heartbeats meanwhile. */
-const BATCH_STEPS_MAX = 200;
-const BATCH_BYTES_MAX = 256 * 1024;
+export interface WriterOptions {
+  /** A server applies a multi in one go, and a small board must not miss heartbeats meanwhile. */
+  readonly batchStepsMax: number;
+  readonly batchBytesMax: number;
+  /** Whether the first skipped znode ends the run. Otherwise the others are still written. */
+  readonly isStrict: boolean;
+}
+
+type Client = Pick<ZooKeeperClient, 'getAcl' | 'multi' | 'setAcl' | 'setData' | 'sync'>;
+type Step = AclStep | WriteStep;
+
 /** A failed write takes a block of the journal too, which must keep the state for the next run. */
 const FAILED_WRITES_MAX = 100;
 
@@ -34,38 +41,51 @@ const REFUSALS = new Map<number, string>([
   [ErrorCode.systemError, 'the tree is full'],
 ]);
 
-export class RevertWriter {
+export class Writer {
   /** By path. */
   readonly skipped = new Map<string, SkipReason>();
   /** The znodes that have an interim ACL, or may have. */
   readonly withInterimAcl = new Set<string>();
-  private readonly client: ZooKeeperClient;
-  private readonly batchBytesMax: number;
+  /** The operations that have taken effect. */
+  writtenCount = 0;
+  /** The cause of the first skip. */
+  firstError: ZooKeeperError | undefined;
+  private readonly client: Client;
+  private readonly options: WriterOptions;
   /** The parents that are missing, or refuse new children. */
   private readonly barren = new Map<string, SkipReason>();
   /** The parents of skipped znodes, which cannot be deleted. */
   private readonly nonEmpty = new Map<string, SkipReason>();
   private failedWrites = 0;
 
-  constructor(client: ZooKeeperClient, requestBytesMax: number) {
+  constructor(client: Client, options: WriterOptions) {
     this.client = client;
-    this.batchBytesMax = Math.min(BATCH_BYTES_MAX, requestBytesMax);
+    this.options = options;
+  }
+
+  /** Skips those that have changed. Before `run`, this spares a strict writer a partial result. */
+  async check(znodes: readonly Expected[]): Promise<void> {
+    const steps = znodes.map((it) => ({ path: it.path, expected: [it], ops: [] }));
+    for (const batch of splitIntoBatches(steps, this.options)) await this.verify(batch);
   }
 
   /** Resolves to why it stopped early, or null. Rejects with a ZooKeeperError. */
-  async run(steps: RevertSteps, onProgress: (fraction: number) => void): Promise<string | null> {
+  async run(steps: Steps, onProgress?: (fraction: number) => void): Promise<string | null> {
     const { interimAcls, finalAcls } = steps;
     const writes = steps.writes.flat();
     const total = interimAcls.length + writes.length + finalAcls.length;
     let done = 0;
-    const inBatches = async <T extends AclStep | WriteStep>(
+    const inBatches = async <T extends Step>(
       all: readonly T[],
       send: (batch: T[]) => Promise<unknown>,
     ): Promise<void> => {
-      for (const batch of this.split(all)) {
+      for (const batch of splitIntoBatches(all, this.options)) {
+        // A znode that has got its data must still get its ACL.
+        for (const step of this.isStopped ? batch : [])
+          if ('ops' in step || !this.withInterimAcl.has(step.path)) this.skip(step, 'untried');
         await send(batch);
         done += batch.length;
-        onProgress(done / total);
+        onProgress?.(done / total);
       }
     };
     let refusal: string | null = null;
@@ -76,6 +96,7 @@ export class RevertWriter {
         await inBatches(phase, (batch) => this.write(batch, withFinalAcl));
     } catch (error) {
       if (!(error instanceof ZooKeeperError) || !REFUSALS.has(error.code)) throw error;
+      this.firstError ??= error;
       refusal = `${REFUSALS.get(error.code)} at ${error.path}`;
       for (const step of writes.slice(done - interimAcls.length)) this.skip(step, 'untried');
     }
@@ -83,19 +104,8 @@ export class RevertWriter {
     return refusal;
   }
 
-  private *split<T extends AclStep | WriteStep>(steps: readonly T[]): Generator<T[]> {
-    let batch: T[] = [];
-    let bytes = 0;
-    for (const step of steps) {
-      const size = 'ops' in step ? step.ops.reduce((sum, op) => sum + estimateBytes(op), 0) : 0;
-      if (batch.length === BATCH_STEPS_MAX || (bytes > 0 && bytes + size > this.batchBytesMax)) {
-        yield batch;
-        [batch, bytes] = [[], 0];
-      }
-      batch.push(step);
-      bytes += size;
-    }
-    if (batch.length > 0) yield batch;
+  private get isStopped(): boolean {
+    return this.options.isStrict && this.skipped.size > 0;
   }
 
   private async setAcls(batch: readonly AclStep[], isFinal: boolean): Promise<void> {
@@ -111,11 +121,12 @@ export class RevertWriter {
         if (!isSkipped) await this.client.setAcl(path, acl, aversion, stat);
         else
           await this.client.setAcl(path, previousAcl, aversion, stat && { ...stat, version: -1 });
+        this.writtenCount += 1;
         if (isFinal) withInterimAcl.delete(path);
       } catch (error) {
         if (!isSkippable(error)) throw error;
         if (!isFinal) withInterimAcl.delete(path);
-        this.skip(step, reasonOf(error));
+        this.fail(step, error);
         if (!isSkipped && error.code === ErrorCode.badVersion) await set(step);
       }
     };
@@ -140,15 +151,15 @@ export class RevertWriter {
             first.op.expected,
           );
         else await this.client.multi(parts.map(({ op }) => op));
+        this.writtenCount += parts.length;
         for (const { op } of parts)
           if ('acl' in op && withFinalAcl.has(op.path)) this.withInterimAcl.add(op.path);
         return;
       } catch (error) {
         if (!isSkippable(error)) throw error;
         const { step, op } = parts[error instanceof MultiError ? error.index : 0] ?? first;
-        const reason = reasonOf(error);
+        const reason = this.fail(step, error);
         this.failedWrites += 1;
-        this.skip(step, reason);
         if (!('acl' in op) || error.code === ErrorCode.nodeExists) continue;
         this.barren.set(op.path, reason);
         if (reason !== 'invalidAcl') this.barren.set(parentOf(op.path), reason);
@@ -164,35 +175,58 @@ export class RevertWriter {
       this.skip(step, reason);
       map.set(op.path, reason);
     }
-    if (this.failedWrites >= FAILED_WRITES_MAX) this.skip(step, 'untried');
+    if (this.isStopped || this.failedWrites >= FAILED_WRITES_MAX) this.skip(step, 'untried');
   }
 
   /** Skips the znodes that are no longer those of the preview, which not every leader checks. */
-  private async verify(steps: readonly (AclStep | WriteStep)[]): Promise<void> {
+  private async verify(steps: readonly Step[]): Promise<void> {
     if (steps.some(({ expected }) => expected.length > 0)) await this.client.sync('/');
-    const check = async (step: AclStep | WriteStep, expected: Expected): Promise<void> => {
+    const check = async (step: Step, expected: Expected): Promise<void> => {
       try {
         // Unlike `exists`, this also works with only the admin permission of an interim ACL.
         const { stat } = await this.client.getAcl(expected.path);
-        const fields = ['czxid', 'version', 'aversion'] as const;
-        if (fields.some((it) => stat[it] !== expected[it])) this.skip(step, 'changed');
+        const { path, czxid, version, aversion } = expected;
+        const isSame = stat.czxid === czxid && stat.aversion === aversion;
+        if (!isSame || (version !== -1 && stat.version !== version))
+          this.fail(step, new ZooKeeperError(ErrorCode.badVersion, path));
       } catch (error) {
         if (!isSkippable(error)) throw error;
-        this.skip(step, reasonOf(error));
+        this.fail(step, error);
       }
     };
     await Promise.all(steps.flatMap((step) => step.expected.map((it) => check(step, it))));
   }
 
-  private skip({ path, expected }: AclStep | WriteStep, reason: SkipReason): void {
+  private fail(step: Step, error: ZooKeeperError): SkipReason {
+    const reason = SKIP_REASONS.get(error.code) ?? 'changed';
+    this.firstError ??= error;
+    this.skip(step, reason);
+    return reason;
+  }
+
+  private skip({ path, expected }: Step, reason: SkipReason): void {
     if (this.skipped.has(path)) return;
     for (const it of [{ path }, ...expected]) this.skipped.set(it.path, reason);
     this.nonEmpty.set(parentOf(path), reason);
   }
 }
 
-function reasonOf({ code }: ZooKeeperError): SkipReason {
-  return SKIP_REASONS.get(code) ?? 'changed';
+export function splitIntoBatches<T extends Step>(
+  steps: readonly T[],
+  { batchStepsMax, batchBytesMax }: WriterOptions,
+): T[][] {
+  const batches: T[][] = [];
+  let bytesLeft = -1;
+  for (const step of steps) {
+    const bytes = 'ops' in step ? step.ops.reduce((sum, op) => sum + estimateBytes(op), 0) : 0;
+    if (bytes > bytesLeft || batches.at(-1)?.length === batchStepsMax) {
+      batches.push([]);
+      bytesLeft = batchBytesMax;
+    }
+    batches.at(-1)?.push(step);
+    bytesLeft -= bytes;
+  }
+  return batches;
 }
 
 function isSkippable(error: unknown): error is ZooKeeperError {

@@ -1,33 +1,18 @@
 /**
- * Turns the plan of a revert into ordinary requests, in an order that exposes nothing.
+ * Turns a plan into ordinary requests, in an order that exposes nothing.
  *
  * A multi cannot set an ACL. So a znode whose ACL changes along with its data or children first
  * gets an *interim ACL*, which grants only what both ACLs do, and this client what it needs.
  */
-import { createRequest } from '../../../client/session/create-request.ts';
-import { OpCode } from '../../../core/request/op-code.ts';
-import { nextVersion } from '../../../core/request/prepare.ts';
-import { CreateMode, type ExpectedStat, type MultiOp } from '../../../core/request/requests.ts';
-import {
-  type Acl,
-  type AclList,
-  ANYONE,
-  type Id,
-  isOpen,
-  Perms,
-} from '../../../core/tree/acl/acl.ts';
-import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
-import { childPath, parentOf } from '../../../core/tree/path.ts';
-import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
-import { isSameAcl, isSameData } from '../../../storage/history/subtree.ts';
-import {
-  type Action,
-  type Counter,
-  estimateBytes,
-  PLACEHOLDER_NAME,
-  type Replacement,
-  type RevertPlan,
-} from './revert-plan.ts';
+import { createRequest } from '../../client/session/create-request.ts';
+import { OpCode } from '../../core/request/op-code.ts';
+import { nextVersion } from '../../core/request/prepare.ts';
+import { CreateMode, type ExpectedStat, type MultiOp } from '../../core/request/requests.ts';
+import { type Acl, type AclList, ANYONE, type Id, isOpen, Perms } from '../../core/tree/acl/acl.ts';
+import { ownerKind, ttlOf } from '../../core/tree/owner.ts';
+import { childPath, parentOf } from '../../core/tree/path.ts';
+import type { Data } from '../../core/tree/txn.ts';
+import type { Action, Content, Counter, Plan, Present, Replacement } from './planner.ts';
 
 export type Expected = ExpectedStat & { readonly path: string };
 
@@ -43,11 +28,11 @@ export interface AclStep {
   readonly expected: readonly Expected[];
   readonly acl: AclList;
   readonly aversion: number;
-  /** Replaces the interim ACL instead, if the znode does not have its old data. */
+  /** Replaces the interim ACL instead, if the znode has not got its data. */
   readonly previousAcl?: AclList;
 }
 
-export interface RevertSteps {
+export interface Steps {
   readonly interimAcls: readonly AclStep[];
   /**
    * In phases, of which those that free space come first. They share no transaction, because a
@@ -60,28 +45,35 @@ export interface RevertSteps {
 export interface Caller {
   readonly isSuper: boolean;
   readonly requestBytesMax: number;
+  /** The permissions that this client is known to get from an ACL. Default: those of everyone. */
+  readonly grantedBy?: (acl: AclList) => number;
 }
 
+export const PLACEHOLDER_NAME = 'picket-revert-placeholder';
+/** Upper bounds on the encoding overhead of one operation and of one ACL entry. */
+const OP_BYTES = 64;
+const ENTRY_BYTES = 12;
 /** What an interim ACL grants this client. `auth` stands for its logins. */
 const OWN_ENTRY: Acl = { perms: Perms.all & ~Perms.read, id: { scheme: 'auth', id: '' } };
 /** The super user needs no entry, but an ACL must have one. */
 const EMPTY_ENTRY: Acl = { perms: 0, id: ANYONE };
 
-export function listSteps(plan: RevertPlan, caller: Caller): RevertSteps {
-  const { actions, counters, privateParents } = plan;
+export function listSteps(plan: Plan, caller: Caller): Steps {
+  const { actions, counters = [], privateParents } = plan;
+  const { grantedBy = (acl) => grantedTo(ANYONE, acl) } = caller;
   const own = caller.isSuper ? EMPTY_ENTRY : OWN_ENTRY;
   const parents = new Set(
     actions.filter(({ kind }) => kind !== 'change').map(({ path }) => parentOf(path)),
   );
   const [interimAcls, finalAcls]: [AclStep[], AclStep[]] = [[], []];
   /** Grants this client what it needs after the create, until the final ACL. */
-  const create = (old: ZnodeRecord, perms = 0): MultiOp => {
-    const { path, acl } = old;
+  const create = (wanted: Content, perms = 0): MultiOp => {
+    const { path, acl } = wanted;
     const needed = perms | (parents.has(path) ? Perms.create | Perms.delete : 0);
-    const wouldInherit = isOpen(acl) && privateParents.has(parentOf(path));
-    if (!wouldInherit && (own.perms & needed & ~grantedTo(ANYONE, acl)) === 0) return createOp(old);
+    const wouldInherit = isOpen(acl) && privateParents?.has(parentOf(path));
+    if (!wouldInherit && (own.perms & needed & ~grantedBy(acl)) === 0) return createOp(wanted);
     finalAcls.push({ path, expected: [], acl, aversion: 0 });
-    return createOp({ ...old, acl: [...acl, own] });
+    return createOp({ ...wanted, acl: [...acl, own] });
   };
   const shrinks: WriteStep[] = actions
     .flatMap((it) => (it.kind === 'delete' ? it.now : []))
@@ -90,7 +82,7 @@ export function listSteps(plan: RevertPlan, caller: Caller): RevertSteps {
   const [recreates, writes]: [WriteStep[], WriteStep[]] = [[], []];
   for (const [path, group] of groupRecreates(actions)) {
     const expected = group.map(({ now }) => now).reverse();
-    const ops = [...expected.map(deleteOp), ...group.map(({ old }) => create(old))];
+    const ops = [...expected.map(deleteOp), ...group.map(({ wanted }) => create(wanted))];
     recreates.push({ path, expected, ops });
   }
   // Numbers are skipped before a parent's last child. The others keep a container from expiring
@@ -107,14 +99,13 @@ export function listSteps(plan: RevertPlan, caller: Caller): RevertSteps {
   for (const action of actions) {
     const { path } = action;
     if (action.kind === 'change') {
-      const { old, now } = action;
+      const { wanted, now, hasOtherData } = action;
       const { czxid, version } = now;
       let { aversion } = now;
-      const hasOtherData = !isSameData(old.data, now.data);
-      if (!isSameAcl(old.acl, now.acl)) {
-        const step = { path, expected: [now], acl: old.acl, aversion };
+      if (action.hasOtherAcl) {
+        const step = { path, expected: [now], acl: wanted.acl, aversion };
         if (hasOtherData || parents.has(path)) {
-          interimAcls.push({ ...step, acl: [...intersect(old.acl, now.acl), own] });
+          interimAcls.push({ ...step, acl: [...intersect(wanted.acl, now.acl), own] });
           aversion = nextVersion(aversion);
           const written = {
             path,
@@ -126,24 +117,33 @@ export function listSteps(plan: RevertPlan, caller: Caller): RevertSteps {
         } else finalAcls.push(step);
       }
       const expected = { path, czxid, version, aversion };
-      const ops = [{ type: OpCode.setData, path, data: old.data, version, expected }];
-      const phase = (old.data?.length ?? 0) < (now.data?.length ?? 0) ? shrinks : writes;
+      const ops = [{ type: OpCode.setData, path, data: wanted.data, version, expected }];
+      const phase = (wanted.data?.length ?? 0) < (now.data?.length ?? 0) ? shrinks : writes;
       if (hasOtherData) phase.push({ path, expected: [expected], ops });
     } else if (action.kind === 'create') {
-      const { old } = action;
+      const { wanted } = action;
       skipNumbers(path, byLastChild.get(path));
       // A create has an ACL too, so the largest values do not fit into one.
       const ops =
-        estimateBytes(old) > caller.requestBytesMax
+        estimateBytes(wanted) + aclSize([own]) > caller.requestBytesMax
           ? [
-              create({ ...old, data: null }, Perms.write),
-              { type: OpCode.setData, path, data: old.data, version: 0 },
+              create({ ...wanted, data: null }, Perms.write),
+              { type: OpCode.setData, path, data: wanted.data, version: 0 },
             ]
-          : [create(old)];
+          : [create(wanted)];
       for (const op of ops) writes.push({ path, expected: [], ops: [op] });
     }
   }
   return { interimAcls, writes: [shrinks, recreates, writes], finalAcls };
+}
+
+/** An upper bound for a request. */
+export function estimateBytes(op: { path: string; data?: Data; acl?: AclList | null }): number {
+  return OP_BYTES + Buffer.byteLength(op.path) + (op.data?.length ?? 0) + aclSize(op.acl ?? []);
+}
+
+function aclSize(acl: AclList): number {
+  return acl.reduce((sum, { id }) => sum + ENTRY_BYTES + Buffer.byteLength(id.scheme + id.id), 0);
 }
 
 /** By the top of each subtree, parents first. */
@@ -160,11 +160,11 @@ function groupRecreates(actions: readonly Action[]): Map<string, Replacement[]> 
   return groups;
 }
 
-function deleteOp(now: ZnodeRecord): MultiOp {
+function deleteOp(now: Present): MultiOp {
   return { type: OpCode.delete, path: now.path, version: now.version, expected: now };
 }
 
-function createOp({ path, data, acl, ephemeralOwner: owner }: ZnodeRecord): MultiOp {
+function createOp({ path, data, acl, ephemeralOwner: owner }: Content): MultiOp {
   const kind = ownerKind(owner);
   const mode =
     kind === 'ttl'
