@@ -58,6 +58,8 @@ export const ExitCode = {
   problemFound: 50,
   /** Returned by `picket status`. */
   unhealthy: 51,
+  /** Returned by `picket apply --exit-code`. */
+  differs: 52,
   /**
    * 123 to 127 are returned by `picket lock` and `elect`. Both also pass on the exit code of the
    * user's command, so their own codes are ones that commands rarely return.
@@ -260,6 +262,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
     'the ensemble has a leader, but its tree is full, or there is a split brain',
     'apply the remedy that `picket status` prints',
   ),
+  row('differs', 'the subtree differs from the file', 'apply the file, or dump the subtree again'),
   row(
     'lockLost',
     'the lock was lost, and the command was stopped',

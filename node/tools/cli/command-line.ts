@@ -26,6 +26,7 @@ import { durationOption, durationParser } from './common/duration.ts';
 import { wholeNumber } from './common/whole-number.ts';
 import { addConfigCommands } from './config/config-options.ts';
 import type { DoctorOptions } from './doctor/doctor-command.ts';
+import { addDumpCommands } from './dump/dump-options.ts';
 import { addHelpCommand } from './help/help-options.ts';
 import { addHistoryCommands } from './history/history-options.ts';
 import { addLabCommands } from './lab/lab-options.ts';
@@ -233,6 +234,7 @@ The manual:
   addRecoverCommand(program, setExitCode);
 
   program.commandsGroup('Managing data:');
+  addDumpCommands(program, setExitCode);
   addHistoryCommands(program, setExitCode);
   addBackupCommands(program, setExitCode);
   addStorageCommands(program, setExitCode);

@@ -2,17 +2,16 @@
  * `picket get`, `set` and `rm`. Each run has a new session, possibly on a server that lags,
  * so reads catch up with the leader first: a script always sees its earlier writes.
  */
-import fs from 'node:fs';
 import process from 'node:process';
 import { UNREADABLE } from '../../../client/library/delete.ts';
 import { describeMissingChroot } from '../../../client/library/errors.ts';
 import { bytes, type Client, isError, PicketError } from '../../../client/library/index.ts';
 import { parseConnectString } from '../../../client/session/connect-string.ts';
 import { twinOf } from '../../../core/locks/twins.ts';
-import { errorMessage } from '../../../core/system-error.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { runClientCommand, toFailure } from '../../management/connection/failure.ts';
 import { type SessionOptions, withSession } from '../../management/connection/session.ts';
+import { readStandardInput } from '../common/standard-input.ts';
 import { printData, printJson, znodeJson } from './output.ts';
 
 export interface ZnodeOptions extends SessionOptions {
@@ -106,19 +105,7 @@ async function describeData(client: Client, path: string): Promise<string | null
 
 async function readInput(): Promise<Buffer> {
   if (process.stdin.isTTY) throw new CommandError('give a value, or redirect standard input');
-  // Node.js would read a directory as empty input.
-  if (fs.fstatSync(0).isDirectory()) throw new CommandError('standard input is a directory');
-  const chunks: Buffer[] = [];
-  let length = 0;
-  try {
-    for await (const chunk of process.stdin) {
-      chunks.push(chunk);
-      length += chunk.length;
-      if (length > INPUT_BYTES_MAX) break;
-    }
-  } catch (error) {
-    throw new CommandError(`cannot read standard input: ${errorMessage(error)}`);
-  }
-  if (length <= INPUT_BYTES_MAX) return Buffer.concat(chunks);
+  const data = await readStandardInput(INPUT_BYTES_MAX);
+  if (data !== null) return data;
   throw new CommandError(`the value is larger than ${INPUT_BYTES_MAX} bytes; store it elsewhere`);
 }

@@ -42,6 +42,7 @@ export function addStorageCommands(
     .requiredOption('--to <place>', 'target dataDir or zoo.cfg')
     .option('--log-dir <directory>', 'source dataLogDir, if separate from dataDir')
     .option('--json', 'print the result as JSON', false)
+    .addHelpText('after', '\nTo save a subtree of a running ensemble as text, use picket dump.')
     .addHelpText('after', example('export /var/lib/picket --to /var/lib/zookeeper'))
     .action(async (source: string, options: ExportOptions) => {
       const { runExport } = await import('./export-command.ts');

@@ -5,7 +5,7 @@ import { LoginError, LoginRequiredError } from '../../../client/session/client-e
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../command/command-error.ts';
 import { runCommand } from '../command/report.ts';
-import { LOGIN_HINT } from './login-hint.ts';
+import { LOGIN_HINT, LOGIN_OPTIONS } from './login-hint.ts';
 
 const EXIT_CODES: Partial<Record<ErrorCode, ExitCode>> = {
   BadArguments: ExitCode.invalidInvocation,
@@ -23,7 +23,7 @@ const EXIT_CODES: Partial<Record<ErrorCode, ExitCode>> = {
 
 const REMEDIES: Partial<Record<ErrorCode, string>> = {
   NotEmpty: '; add -r to delete them too',
-  NoAuth: ' (log in with --login-file, --sasl-file or --cert-file)',
+  NoAuth: ` (log in with ${LOGIN_OPTIONS})`,
   AuthFailed: LOGIN_HINT,
 };
 

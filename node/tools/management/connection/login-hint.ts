@@ -8,6 +8,7 @@ import { errorMessage } from '../../../core/system-error.ts';
  * `digest` of --login-file, which keeps nobody out.
  */
 export const LOGIN_HINT = ', usually with SASL (--sasl-file) or a certificate (--cert-file)';
+export const LOGIN_OPTIONS = '--login-file, --sasl-file or --cert-file';
 
 /** The error's message, with the remedy if a login is missing. */
 export function messageWithLoginHint(error: unknown): string {

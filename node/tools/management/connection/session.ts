@@ -57,6 +57,12 @@ export async function openSession(
 }
 
 export async function connectTo(
+  ...args: Parameters<typeof openConnection>
+): Promise<LibraryClient> {
+  return new LibraryClient(await openConnection(...args));
+}
+
+export async function openConnection(
   name: string,
   { server, dial, logins, isSecure, isFixed }: Target,
   timeoutMs: number,
@@ -64,7 +70,7 @@ export async function connectTo(
   learnServers = false,
   // Each server gets a share of the session timeout, so all are tried within `timeoutMs`.
   sessionTimeoutMs = timeoutMs,
-): Promise<LibraryClient> {
+): Promise<Connection> {
   const connectOptions = {
     // `dial` already logs in, but the library needs the user name to inherit a digest ACL.
     login: logins.digest,
@@ -76,7 +82,7 @@ export async function connectTo(
     onError: ({ message }: Error) => notify(name, message),
   };
   try {
-    return new LibraryClient(await Connection.open(server, connectOptions, dial));
+    return await Connection.open(server, connectOptions, dial);
   } catch (error) {
     if (!isError(error, 'Timeout')) throw error;
     const waiting = await findWaitingServers(server, dial, timeoutMs);
