@@ -15,8 +15,8 @@ export const OMITTED_FILES: readonly string[] = [
   // These are long, and other tests of the same parts remain.
   'integration/boards/sensor-loop.slow.ts',
   'integration/cli/config-alone.slow.ts',
-  'integration/cli/dump-large.slow.ts',
   'integration/cli/config.slow.ts',
+  'integration/cli/dump-large.slow.ts',
   'integration/cli/full-tree.slow.ts',
   'integration/cli/long-lists.slow.ts',
   'integration/cli/managed-restore.slow.ts',

@@ -34,7 +34,8 @@ describe('dump and apply', () => {
     const text = '.: |\n  A\n  b\n  C\nbell: "\\a\\u202e"\n';
     assert.equal(
       (await bench.apply(ExitCode.differs, '/show', text, '--exit-code', '--yes')).split('\n\n')[1],
-      '  change  /show       "a\\nb\\nc\\n" -> "A\\nb\\nC\\n"\n    - a\n    + A\n    - c\n    + C\n' +
+      '  change  /show       "a\\nb\\nc\\n" -> "A\\nb\\nC\\n"\n' +
+        '    - a\n    + A\n    - c\n    + C\n' +
         '  create  /show/bell  "\\u0007\\u202e"',
     );
     await bench.apply(ExitCode.ok, '/show', text, '--dry-run', '--yes');

@@ -250,6 +250,12 @@ test("an import's preview lists the ACLs that it ignores, and confirms no passwo
   assert.deepEqual(await ignored(['a', 'b', 'new'].map((path) => ({ path, acl }))), ['/i/a']);
 });
 
+test('an import does not write an ephemeral znode', async () => {
+  await client.create('/held', 'mine', { flags: CreateMode.ephemeral });
+  const { error } = await ana.put('subtree?path=/held', { znodes: [{ path: '', text: 'x' }] });
+  assert.match(error, /Nothing was imported: \/held or its parent is ephemeral/);
+});
+
 test('each session has its lock, also far back in the queue', async (t) => {
   const last = new ZooKeeperClient({ connectString: hostPort(ensemble.server(1)) });
   t.after(() => last.close());

@@ -71,7 +71,7 @@ export async function planApply(
     },
   );
   const ignoredAcls: string[] = [];
-  if (entries.has(root)) for (const path of missing) planner.add({ path });
+  for (const path of missing) planner.add({ path });
   for (const entry of entries.values()) {
     const { path, data, acl } = entry;
     const now = present.get(path);
@@ -89,7 +89,7 @@ export async function planApply(
       throw fileError(file.name, entry, message);
     }
   }
-  const others = [...znodes.values()].filter(({ path }) => !entries.has(path) && path !== root);
+  const others = [...znodes.values()].filter(({ path }) => !entries.has(path));
   const ephemerals = others.filter(isEphemeral).map(({ path }) => path);
   const inUse = planner.delete(
     others.filter((it) => !isEphemeral(it)),
@@ -141,7 +141,7 @@ function checkAcl(file: WantedFile, entry: Entry, now: Present | undefined): Acl
     throw fileError(file.name, entry, `the ACL of ${path} has x for a password hash; ${remedy}`);
   }
   if (now === undefined || !isMasked(now.acl)) return acl;
-  const message = `comparing the ACL of ${path} needs the admin permission; log in with ${LOGIN_OPTIONS}`;
+  const message = `the ACL of ${path} needs the admin permission; log in with ${LOGIN_OPTIONS}`;
   throw fileError(file.name, entry, message, ExitCode.denied);
 }
 

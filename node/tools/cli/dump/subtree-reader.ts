@@ -22,7 +22,7 @@ import { DUMP_LIMITS } from './dump-format.ts';
 
 export interface Place {
   readonly command: string;
-  /** Both include no chroot but the one in `root`. */
+  /** Without the chroot, which is part of `root` instead. */
   readonly target: Target;
   readonly root: string;
   readonly timeoutMs: number;

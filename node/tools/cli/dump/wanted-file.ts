@@ -1,4 +1,5 @@
 /** Reads and checks the whole file of `picket apply`, before any server is asked. */
+import process from 'node:process';
 import { decodeFile, readFileBytes } from '../../../common/config/text-file.ts';
 import { isInSubtree, parentOf } from '../../../core/tree/path.ts';
 import { SYSTEM_PATH } from '../../../core/tree/special-znodes.ts';
@@ -26,6 +27,8 @@ export async function readWantedFile(
   progress: Progress,
 ): Promise<WantedFile> {
   const name = file === '-' ? 'standard input' : file;
+  if (file === '-' && process.stdin.isTTY)
+    throw new CommandError('give a file, or redirect standard input');
   const bytes = file === '-' ? await readStandardInput(bytesMax) : readFileBytes(file, bytesMax);
   if (bytes === null) throw new CommandError(`${name} is larger than ${bytesMax} bytes; split it`);
   // With indentation, a # may be part of a value.
@@ -35,8 +38,6 @@ export async function readWantedFile(
   const onLine = (line: number) => progress.show('Checking the file', line / lineCount);
   try {
     const all = collect((isExport ? parseExport : parseDump)(text, root), root, onLine);
-    // A failed dump leaves an empty file, which must not empty a subtree.
-    if (all.size === 0) throw new CommandError(`${name} has no znodes; is it the right file?`);
     const [entries, skipped] = [new Map<string, Entry>(), new Set<string>()];
     for (const entry of sortPaths(all.keys()).flatMap((it) => all.get(it) ?? [])) {
       const parent = parentOf(entry.path);
@@ -45,6 +46,8 @@ export async function readWantedFile(
       if (entry.isSkipped) skipped.add(entry.path);
       else if (!entry.isEphemeral) entries.set(entry.path, entry);
     }
+    // A failed dump leaves an empty file, which must not empty a subtree.
+    if (entries.size === 0) throw new CommandError(`${name} has no znodes; is it the right file?`);
     return { name, isExport, entries, skipped };
   } catch (error) {
     throw error instanceof LineError ? fileError(name, error, error.message) : error;

@@ -31,8 +31,9 @@ export async function writeSteps(call: ApiCall, steps: readonly WriteStep[]): Pr
   );
   if (error === undefined) return;
   const httpError = toHttpError(error);
-  if (writer.writtenCount === 0) throw httpError;
-  const progress = `Only the first ${writer.writtenCount} of ${steps.length} znodes were processed.`;
+  const { writtenCount } = writer;
+  if (writtenCount === 0) throw httpError;
+  const progress = `Only the first ${writtenCount} of ${steps.length} znodes were processed.`;
   throw new HttpError(httpError.status, `${progress} ${httpError.message}`);
 }
 

@@ -92,7 +92,7 @@ test('a mistake is refused with its line and a remedy', async () => {
     await assert.rejects(read(`a: 1\n${text}\n`), pattern);
   }
   await assert.rejects(read('zookeeper/quota: 1\n', '/'), /line 1: \/zookeeper belongs to/);
-  await assert.rejects(read('# nothing\n'), /has no znodes/);
+  for (const text of ['# nothing\n', '.: !skip\n']) await assert.rejects(read(text), /no znodes/);
   await assert.rejects(read(Buffer.from('a: |\n  #\xfc\n', 'latin1')), /not UTF-8 on line 2/);
 });
 
