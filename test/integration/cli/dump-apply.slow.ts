@@ -47,6 +47,11 @@ describe('dump and apply', () => {
     );
   });
 
+  it('names a file that it cannot read', async () => {
+    const { stderr } = await bench.run(ExitCode.invalidInvocation, 'apply', '/a', 'none.yaml');
+    assert.equal(stderr, 'picket apply: none.yaml does not exist\n');
+  });
+
   it('marks what it cannot read, and never deletes that', async () => {
     await bench.create('/part');
     await bench.create('/part/shut', 'secret', `${ANA}:cdrwa`);

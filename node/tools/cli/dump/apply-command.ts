@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import process from 'node:process';
 import { ZooKeeperError } from '../../../client/session/client-error.ts';
 import { ZooKeeperClient } from '../../../client/session/zookeeper-client.ts';
+import { TextFileError } from '../../../common/config/text-file.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import type { Steps } from '../../../server/changes/steps.ts';
 import { splitIntoBatches, Writer } from '../../../server/changes/writer.ts';
@@ -48,7 +49,9 @@ async function apply(
   progress: Progress,
 ): Promise<number> {
   const place = await findPlace('apply', path, options);
-  const wanted = await readWantedFile(file, place.root, progress);
+  const wanted = await readWantedFile(file, place.root, progress).catch((error) => {
+    throw error instanceof TextFileError ? new CommandError(error.message) : error;
+  });
   const plan = await withReader(place, (connection) =>
     planApply(connection, place, wanted, options.delete, progress),
   );

@@ -16,6 +16,7 @@ export const DUMP_LIMITS = {
   /** Holds any value of 1 MiB. */
   entryCharsMax: 4 * 1024 * 1024,
 } as const;
+export const LIMITS_TEXT = `${DUMP_LIMITS.znodesMax} znodes or ${DUMP_LIMITS.bytesMax} bytes`;
 
 export const ROOT_KEY = '.';
 export const SKIP_TAG = '!skip';

@@ -9,7 +9,7 @@ import type { Acl } from '../../../core/tree/acl/acl.ts';
 import { childPath, PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import type { Wanted } from '../../../server/changes/planner.ts';
-import { DUMP_LIMITS, ROOT_KEY, SKIP_TAG } from './dump-format.ts';
+import { DUMP_LIMITS, LIMITS_TEXT, ROOT_KEY, SKIP_TAG } from './dump-format.ts';
 
 export interface Entry extends Wanted {
   readonly line: number;
@@ -28,6 +28,8 @@ export class LineError extends Error {
   }
 }
 
+export const TOO_LARGE = `the subtree exceeds ${LIMITS_TEXT}; apply it in parts`;
+
 /** Without the schema's types, `007` and `no` stay text. */
 const YAML_OPTIONS = {
   schema: 'failsafe',
@@ -42,16 +44,13 @@ const ENTRY_REMEDY = 'write each znode as "path/to/name: value", without indenta
 
 /** Throws LineError. */
 export function* parseDump(text: string, root: string): Generator<Entry> {
-  // An entry starts on a line without indentation. A colon there follows a long key.
-  const next = /\n(?=[^ \t\n#:])/g;
-  for (let [start, line, index] = [0, 1, 0]; start < text.length; index += 1) {
-    const end = next.test(text) ? next.lastIndex : text.length;
-    const part = text.slice(start, end);
+  let line = 1;
+  for (const [index, part] of splitEntries(text).entries()) {
     const entries = [...new PartParser(part, line).parse(root)];
     // Only the comments at the top, and a `---` below them, have no entry.
     if (entries.length === 0 && index > 1) throw new LineError(line, ENTRY_REMEDY);
     yield* entries;
-    [start, line] = [end, line + countLineBreaks(part)];
+    line += countLineBreaks(part);
   }
 }
 
@@ -71,7 +70,7 @@ class PartParser {
   }
 
   *parse(root: string): Generator<Entry> {
-    if (isTooLong(this.text)) this.fail(0, 'this entry is too long; is it the right file?');
+    if (isTooLong(this.text)) this.fail(0, 'this entry is too long; check that it is a dump');
     const { contents, errors } = parseDocument(this.text, YAML_OPTIONS);
     for (const { code, message, pos } of errors) {
       const remedy =
@@ -166,6 +165,15 @@ class PartParser {
   private fail(place: unknown, message: string): never {
     throw new LineError(this.lineOf(place), message);
   }
+}
+
+/** An entry starts on a line without indentation. A colon there follows a long key. */
+function splitEntries(text: string): string[] {
+  // The comments at the top and a `---` are parts too.
+  const partsMax = DUMP_LIMITS.znodesMax + 2;
+  const parts = text.split(/(?<=\n)(?=[^ \t\n#:])/, partsMax + 1);
+  if (parts.length <= partsMax) return parts;
+  throw new LineError(1 + countLineBreaks(parts.slice(0, -1).join('')), TOO_LARGE);
 }
 
 function isBlank({ type, value }: Scalar): boolean {

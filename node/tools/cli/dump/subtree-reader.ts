@@ -18,7 +18,7 @@ import { CommandError } from '../../management/command/command-error.ts';
 import type { Progress } from '../../management/command/progress.ts';
 import { openConnection, type SessionOptions } from '../../management/connection/session.ts';
 import { resolveCommandTarget, type Target } from '../../management/connection/target.ts';
-import { DUMP_LIMITS } from './dump-format.ts';
+import { DUMP_LIMITS, LIMITS_TEXT } from './dump-format.ts';
 
 export interface Place {
   readonly command: string;
@@ -106,8 +106,7 @@ export async function readSubtree(
 }
 
 export function tooLargeError(root: string): CommandError {
-  const limit = `${DUMP_LIMITS.znodesMax} znodes or ${DUMP_LIMITS.bytesMax} bytes`;
-  return new CommandError(`${root} exceeds ${limit}`, ExitCode.rejected, 'Take it in parts');
+  return new CommandError(`${root} exceeds ${LIMITS_TEXT}`, ExitCode.rejected, 'Take it in parts');
 }
 
 export function toAbsence(error: unknown): 'missing' | 'unreadable' {

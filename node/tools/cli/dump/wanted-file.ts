@@ -7,7 +7,7 @@ import { CommandError } from '../../management/command/command-error.ts';
 import type { Progress } from '../../management/command/progress.ts';
 import { readStandardInput } from '../common/standard-input.ts';
 import { DUMP_LIMITS, sortPaths } from './dump-format.ts';
-import { countLineBreaks, type Entry, LineError, parseDump } from './dump-parser.ts';
+import { countLineBreaks, type Entry, LineError, parseDump, TOO_LARGE } from './dump-parser.ts';
 import { parseExport } from './export-parser.ts';
 
 export interface WantedFile {
@@ -85,10 +85,7 @@ function collect(
       implied.add(at);
       impliedChars += at.length;
     }
-    if (entries.size > znodesMax || impliedChars > bytesMax) {
-      const limit = `${znodesMax} znodes or ${bytesMax} bytes`;
-      throw new LineError(line, `the subtree exceeds ${limit}; apply it in parts`);
-    }
+    if (entries.size > znodesMax || impliedChars > bytesMax) throw new LineError(line, TOO_LARGE);
     onLine(line);
   }
   return entries;

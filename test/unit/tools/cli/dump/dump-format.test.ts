@@ -75,6 +75,7 @@ test('a mistake is refused with its line and a remedy', async () => {
     ['b:\n  speed: 3', /3: only data, acl and ephemeral can be indented/],
     ['b:\n\tdata: 3', /3: .* indent with spaces/],
     ['b:\n  data: 1\n\xa0\xa0acl: x', /4: the path has an invisible character/],
+    ['b=1\n'.repeat(200_000), /100003: the subtree exceeds/],
     ['b=1', /2: write each znode as/],
     ['b: 1\n---\nc: 1', /3: write each znode as/],
     ['/b: 1', /2: paths are relative to \/r/],
