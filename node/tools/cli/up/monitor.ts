@@ -69,9 +69,11 @@ export class EnsembleMonitor {
       });
     }
     while (!stop.aborted) {
+      const downCount = this.downSids.size;
       const result = await pollServers(this.plan);
       if (stop.aborted) return;
-      this.reportChanges(result);
+      // A server that has exited meanwhile may still have answered.
+      if (this.downSids.size === downCount) this.reportChanges(result);
       await pause(POLL_INTERVAL_MS, undefined, { signal: stop }).catch(() => undefined);
     }
   }
