@@ -78,7 +78,7 @@ function parseOptions() {
       svg: { type: 'string' },
       docs: { type: 'boolean', default: false },
       from: { type: 'string' },
-      help: { type: 'boolean', default: false },
+      help: { type: 'boolean', short: 'h', default: false },
     },
   });
   return { ...values, testNames: positionals };
@@ -94,7 +94,8 @@ function selectTests({ board, testNames }: Options): ReadonlySet<string> {
       return Object.keys({ ...WAITING_TESTS, ...CARD_TESTS });
     const matches = names.filter((test) => name !== '' && test.startsWith(name));
     if (matches.length > 0) return matches;
-    throw new Error(`unknown test '${name}'; choose from ${names.join(', ')}`);
+    const choices = board === undefined ? [WAITING, ...names] : names;
+    throw new Error(`unknown test '${name}'; choose from ${choices.join(', ')}`);
   });
   return new Set(selected);
 }
