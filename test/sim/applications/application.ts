@@ -189,7 +189,7 @@ export class Application {
       this.waits.delete(path);
       this.note(`holds ${path} with token ${lock.token.toString(16)}`);
       this.events.onAcquired({ application: this, path, lock });
-      const endMs = time.nowMs + (followsHealth ? prng.below(60_000) : 0);
+      const endMs = time.nowMs + (followsHealth ? prng.below(prng.pick([1, 1, 60_000])) : 0);
       const isKept = () =>
         this.isStopping ? path === ELECTION : time.nowMs < Math.max(endMs, this.impairedUntilMs);
       if (this.writesAsHolder) this.locks.set(lock, `${zk.sessionId}`);

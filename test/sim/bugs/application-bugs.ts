@@ -1,8 +1,16 @@
 /** Bugs that an application sees through the library. */
-import { type Episode, generateApplicationPlan } from '../applications/plans.ts';
+import {
+  type Episode,
+  generateApplicationPlan,
+  generateHealthPlan,
+} from '../applications/plans.ts';
 import type { Bug } from './bug.ts';
 
 const SCRIPTED = { test: 'sim/applications/sessions.slow', seedsMax: 0 };
+const WITH_HEALTH: Pick<Bug, 'narrow' | 'seedsMax'> = {
+  narrow: ({ seed }) => generateHealthPlan(seed, 15_000, 'only'),
+  seedsMax: 30,
+};
 const NO_REPLAY = { file: 'client/session/zookeeper-session', from: 'this.keepWrites();', to: ';' };
 
 export function inEpisode(episode: Episode, seedsMax: number): Pick<Bug, 'narrow' | 'seedsMax'> {
@@ -102,5 +110,22 @@ export const APPLICATION_BUGS: readonly Bug[] = [
     from: 'candidate = lock;',
     to: '',
     ...inEpisode('deadServer', 10),
+  },
+  {
+    name: 'unhealthy-contenders-all-stand-back',
+    description: 'an election has no leader while every contender is unhealthy',
+    file: 'client/library/recipes/election',
+    from: 'problem && (await this.findSuccessor(own, deadline))',
+    to: 'problem',
+    ...WITH_HEALTH,
+  },
+  {
+    name: 'step-down-releases-early',
+    description: 'the next leader starts while the one that steps down is still working',
+    file: 'client/library/recipes/election',
+    from: 'this.stop();\n    own.stepDown(',
+    to: 'void own.release();\n    own.stepDown(',
+    test: 'sim/applications/election-health.slow',
+    seedsMax: 0,
   },
 ];
