@@ -262,7 +262,7 @@ export interface LockOptions extends ContenderOptions {
 export interface LeadOptions extends ContenderOptions {
   /** Count as unhealthy while the member board that this runs on is degraded or halted. */
   readonly boardHealth?: boolean | undefined;
-  /** Fails if it throws, returns false or times out, which aborts its `signal`. */
+  /** Fails if it throws, returns false or null, or times out, which aborts its `signal`. */
   readonly check?: ((call: { isLeader: boolean; signal: AbortSignal }) => unknown) | undefined;
   /** The pause between checks. Default: 5,000. */
   readonly checkIntervalMs?: number | undefined;

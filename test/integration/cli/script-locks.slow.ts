@@ -194,7 +194,7 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
         ...['--check-timeout', '3', '--check', `echo $PICKET_ROLE >role-${id}; . ./check-${id}`],
         ...['--', 'sh', '-c', `trap 'echo got TERM' TERM; echo running; read -r _; read -r _`],
       ]);
-    await fixture.sh('touch check-a; echo "echo no valve >&2; exit 3" >check-b');
+    await fixture.sh('touch check-a; echo "echo no valve; exit 3" >check-b');
     const a = start('a');
     await a.waitFor(/running/);
     const b = start('b');
@@ -211,15 +211,32 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
     a.write('\n\n');
     await Promise.all([b.waitFor(/running/), a.waitFor(/standing back/)]);
     b.write('\n\n');
-    for (const options of ['--check ""', '--check-interval 1']) {
+    for (const options of ['--check ""', '--check', '--check-interval 1']) {
       const { code, stderr } = await fixture.sh(`picket elect /checked ${options} -- true`);
-      assert.deepEqual([code, /--check needs a command/.test(stderr)], [125, true]);
+      assert.deepEqual([code, /It must be a command|need --check/.test(stderr)], [125, true]);
     }
   });
 
-  for (const path of isShortRun ? [] : ['/stubborn']) {
+  it('elect runs every check, and none leaves a process behind', async (t) => {
+    execFileSync('mkfifo', ['left', 'hung-check'], { cwd: fixture.dir });
+    const [left, hung] = [
+      fixture.spawn(t, 'cat', ['left']),
+      fixture.spawn(t, 'cat', ['hung-check']),
+    ];
+    const wrapper = fixture.spawn(t, process.execPath, [
+      ...[MAIN, 'elect', '/checks', '--check-timeout', '600'],
+      ...['--check', 'exec 4>left; sleep 600 &'],
+      ...['--check', 'exec >hung-check; echo hung; sleep 600', '--', 'true'],
+    ]);
+    await withTimeout(WAIT_MS, 'the end of the leftover', left.exited);
+    await hung.waitFor(/hung/);
+    process.kill(wrapper.pid, 'SIGKILL');
+    await withTimeout(WAIT_MS, 'the end of the check', hung.exited);
+  });
+
+  for (const election of isShortRun ? [] : ['/stubborn']) {
     it('elect kills a command that ignores a step-down', async (t) => {
-      const words = `elect ${path} ${LONG} --check-interval 0.1 --check`;
+      const words = `elect ${election} ${LONG} --check-interval 0.1 --check`;
       const a = fixture.start(t, `${words} false`, 'trap "" TERM; echo running; sleep 600');
       await a.waitFor(/running/);
       const b = fixture.start(t, `${words} true`, 'echo running; sleep 600');

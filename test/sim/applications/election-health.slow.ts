@@ -238,10 +238,7 @@ test('a check that fails only in the leader does not keep the work circling', ()
   Stage.run(async (stage) => {
     const pumps = await Pumps.start(stage, () => ({ ...CHECKS, check: (it) => !it.isLeader }));
     await stage.advance(5 * MINUTE_MS);
-    const { length } = pumps.terms;
-    await stage.advance(5 * MINUTE_MS);
-    assert.ok(length > 3 && length < 20, `${length} terms`);
-    assert.ok(pumps.terms.length - length <= 4, `${pumps.terms.length - length} more terms`);
+    assert.deepEqual(pumps.terms, [1, 2, 3, 1, 2, 3, 1, 2]);
   }));
 
 test('a leader that steps down holds until it releases, and other clients are healthy', () =>
@@ -263,6 +260,17 @@ test('a leader that steps down holds until it releases, and other clients are he
     }
   }));
 
+test('a failing onHealth is reported, and delays nothing', () =>
+  Stage.run(async (stage) => {
+    const errors: Error[] = [];
+    const [zk] = await stage.connect(stage.leader, { onError: (it) => errors.push(it) });
+    const onHealth = () => (errors.length === 0 ? assert.fail() : Promise.reject(new Error()));
+    const term = await zk.lead(PUMP, { ...CHECKS, check: () => null, onHealth });
+    void zk.lead(PUMP);
+    await stage.advance(5000);
+    assert.deepEqual([term.signal.aborted, errors.length], [true, 2]);
+  }));
+
 test('an ACL without the permission to write is reported once', () =>
   Stage.run(async (stage) => {
     const errors: string[] = [];
@@ -272,5 +280,5 @@ test('an ACL without the permission to write is reported once', () =>
     await stage.advance(MINUTE_MS);
     assert.ok(term.isHeld);
     assert.equal(errors.length, 1);
-    assert.match(errors.join(), /needs "c", "d", "r" and "w" in its ACL/);
+    assert.match(errors.join(), /its check has failed: .* grant "cdrw"/);
   }));

@@ -10,6 +10,8 @@ const CHECK_TIMEOUT_MS_DEFAULT = 5000;
 const CHECKS_IN_A_ROW = 3;
 /** How long a check that has recovered counts as wavering. */
 const WAVERING_MS = 6 * 3_600_000;
+/** A wavering check must fail this many times as long as before to move the work at once. */
+const WAVERING_FACTOR = 10;
 /** During an election among the servers, nobody knows a board's health. Its fault lasts this long. */
 const UNKNOWN_BOARD_MS = 30_000;
 
@@ -60,7 +62,9 @@ export class ContenderHealth {
 
   /** The check has failed for much longer than it does when it wavers. */
   get keepsFailing(): boolean {
-    return this.failures >= CHECKS_IN_A_ROW && this.failures > 2 * this.waveringFailures;
+    return (
+      this.failures >= CHECKS_IN_A_ROW && this.failures > WAVERING_FACTOR * this.waveringFailures
+    );
   }
 
   async askBoard(deadline: Deadline): Promise<void> {
@@ -89,7 +93,7 @@ export class ContenderHealth {
     const cancel = onAbort(stopped, () => call.abort());
     const run = async () => await check?.({ isLeader, signal: call.signal });
     const result = run().then(
-      (value) => (value === false ? 'it returned false' : undefined),
+      (value) => (value === false || value === null ? `it returned ${value}` : undefined),
       (error) => errorMessage(error),
     );
     const deadline = { env, atMs: env.nowMs() + checkTimeoutMs, signal: stopped };

@@ -128,7 +128,8 @@ class Candidate {
   private report(error: unknown): boolean {
     this.successor = undefined;
     if (this.stopped.signal.aborted || isError(error, 'NoNode', 'SessionExpired')) return false;
-    const detail = 'an election that follows health needs "c", "d", "r" and "w" in its ACL';
+    const why = this.health.problem?.detail ?? 'healthy again';
+    const detail = `${why}, but the ACL keeps the election from following health; grant "cdrw"`;
     const explained = new PicketError('NoAuth', { path: this.path, detail, cause: error });
     if (`${error}` !== this.lastError)
       this.connection.report(isError(error, 'NoAuth') ? explained : error);
@@ -243,7 +244,9 @@ class Candidate {
   private say(topic: string, why?: string): void {
     if (topic === this.lastTopic) return;
     this.lastTopic = topic;
-    this.options.onHealth?.(why ? `${topic}: ${why}` : 'healthy again');
+    const tell = async () =>
+      await this.options.onHealth?.(why ? `${topic}: ${why}` : 'healthy again');
+    tell().catch((error) => this.connection.report(error));
   }
 }
 

@@ -21,5 +21,6 @@ export function findBoardFault(
   if (board === undefined) return '';
   if (board.health === null) return undefined;
   const isWaiting = board.health === 'failed' && board.role === 'waiting';
-  return board.faultSignal !== undefined || isWaiting ? board.reason : '';
+  // What follows a semicolon is about the server, such as why it has not halted.
+  return board.faultSignal !== undefined || isWaiting ? board.reason.replace(/; .*/, '') : '';
 }

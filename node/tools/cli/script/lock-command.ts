@@ -55,7 +55,7 @@ export interface ElectOptions extends ContenderOptions {
   readonly listen: boolean;
   readonly json: boolean;
   readonly boardHealth: boolean;
-  readonly check?: string;
+  readonly check?: readonly string[];
   /** In milliseconds. */
   readonly checkInterval: number;
   /** In milliseconds. */
@@ -119,7 +119,9 @@ export function runElect(
     const leadOptions: LeadOptions = {
       ...{ id, containerAncestors, signal, boardHealth },
       ...(check !== undefined && {
-        check: (call) => runCheck(check, call),
+        check: async (call) => {
+          for (const each of check) await runCheck(each, call);
+        },
         checkIntervalMs: options.checkInterval,
         checkTimeoutMs: options.checkTimeout,
       }),

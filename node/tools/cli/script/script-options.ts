@@ -146,7 +146,11 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     .option('--listen', 'like --leader, and again after each change', false)
     .option('--json', 'print the leader as JSON', false)
     .option('--no-board-health', 'lead even on a degraded board while healthy contenders wait')
-    .option('--check <command>', 'a shell command that fails while this contender is unhealthy')
+    .option(
+      '--check <command>',
+      'a shell command that fails while this contender is unhealthy; may be repeated',
+      parseCheck,
+    )
     .addOption(durationOption('--check-interval', 'the pause between checks', '5s', 100))
     .addOption(durationOption('--check-timeout', 'how long a check may take', '5s', 100))
     .action(async (path: string, command: string[], options: ElectOptions, self: Command) => {
@@ -156,8 +160,10 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
       const isTimed = ['checkInterval', 'checkTimeout'].some(
         (name) => self.getOptionValueSource(name) !== 'default',
       );
-      if (options.check === undefined ? isTimed : options.check.trim() === '') {
-        self.error("error: --check needs a command, as in --check 'test -e /dev/ttyUSB0'");
+      if (isTimed && options.check === undefined) {
+        self.error(
+          'error: --check-interval and --check-timeout need --check; add it, or omit them',
+        );
       }
       const { runElect, runShowLeader } = await import('./lock-command.ts');
       setExitCode(
@@ -166,6 +172,11 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
           : runShowLeader(path, options)),
       );
     });
+}
+
+function parseCheck(command: string, earlier: readonly string[] = []): string[] {
+  if (!/^\s*(?:-|$)/.test(command)) return [...earlier, command];
+  throw new InvalidArgumentError("It must be a command, as in --check 'test -e /dev/ttyUSB0'.");
 }
 
 /** Versions wrap to negative numbers. To a server, -1 means "any version". */
