@@ -98,6 +98,18 @@ describe('dump and apply', () => {
     assert.deepEqual(acls, ['world:anyone:cdrwa', 'world:anyone:r']);
   });
 
+  it('neither deletes what an export omits, nor gives auth to a made-up login', async () => {
+    await bench.create('/omits');
+    await bench.create('/omits/private');
+    const acl = [{ scheme: 'auth', id: '', perms: 31 }];
+    const text = JSON.stringify({ znodes: ['a', 'a/b'].map((path) => ({ path, text: '', acl })) });
+    const deleting = await bench.apply(2, '/omits', text, '--delete', '--yes', ...bench.asAna);
+    assert.match(deleting, /Omit --delete/);
+    assert.match(await bench.apply(ExitCode.denied, '/omits', text, '--yes'), /needs a login/);
+    assert.deepEqual(await bench.client.getChildren('/omits'), ['private']);
+    await bench.apply(ExitCode.ok, '/omits', text, '--yes', ...bench.asAna);
+  });
+
   it('announces several transactions, and stops at the first that fails', async () => {
     await bench.create('/big');
     await bench.create('/big/m', 'old', 'world:anyone:r');

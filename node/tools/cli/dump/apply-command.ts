@@ -17,7 +17,7 @@ import { LOGIN_OPTIONS } from '../../management/connection/login-hint.ts';
 import type { SessionOptions } from '../../management/connection/session.ts';
 import { countZnodes } from '../history/history-text.ts';
 import { describeActions, describeInterim } from '../history/revert-text.ts';
-import { type ApplyPlan, planApply, REQUEST_BYTES_MAX } from './apply-plan.ts';
+import { type ApplyPlan, isAnonymous, planApply, REQUEST_BYTES_MAX } from './apply-plan.ts';
 import { describeLines } from './line-diff.ts';
 import { findPlace, type Place, withReader } from './subtree-reader.ts';
 import { readWantedFile } from './wanted-file.ts';
@@ -52,6 +52,10 @@ async function apply(
   const wanted = await readWantedFile(file, place.root, progress).catch((error) => {
     throw error instanceof TextFileError ? new CommandError(error.message) : error;
   });
+  if (wanted.isExport && options.delete) {
+    const problem = 'an export omits unreadable and TTL znodes, which --delete would then delete';
+    throw new CommandError(problem, undefined, 'Omit --delete, or use a file of picket dump');
+  }
   const plan = await withReader(place, (connection) =>
     planApply(connection, place, wanted, options.delete, progress),
   );
@@ -93,15 +97,14 @@ async function write(
   plan: ApplyPlan,
   progress: Progress,
 ): Promise<void> {
-  const { server: connectString, dial, logins, isRoot } = target;
+  const { server: connectString, dial } = target;
   const client = new ZooKeeperClient({ connectString, dial, sessionTimeoutMs: timeoutMs });
   const writer = new Writer(client, WRITER_OPTIONS);
   let isWriting = false;
   try {
     await client.connect();
-    const isAnonymous = !(logins.digest || logins.sasl || isRoot);
     // An interim ACL grants its rights to a login.
-    if (isAnonymous && plan.steps.finalAcls.length > 0)
+    if (isAnonymous(target) && plan.steps.finalAcls.length > 0)
       await client.addAuth('digest', `picket-apply:${randomUUID()}`);
     await writer.check(plan.expected);
     isWriting = writer.firstError === undefined;
@@ -132,8 +135,8 @@ const REFUSALS = new Map<number, readonly [string, ExitCode]>([
   [
     ErrorCode.invalidAcl,
     [
-      "cannot get its ACL: the server does not accept it, or hides a part of its parent's; log " +
-        "in with the parent's admin permission, or give it another acl in the file",
+      'cannot get its ACL. For a sasl entry, add the user first; to inherit a password hash, log ' +
+        "in with the parent's admin permission; or give it another acl in the file",
       ExitCode.rejected,
     ],
   ],

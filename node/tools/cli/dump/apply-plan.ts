@@ -78,6 +78,11 @@ export async function planApply(
     const keepsAcl = now !== undefined && file.isExport;
     if (keepsAcl && acl && !isSameAcl(hideUsers(acl), hideUsers(now.acl))) ignoredAcls.push(path);
     const wanted = keepsAcl ? { path, data } : { ...entry, acl: checkAcl(file, entry, now) };
+    // It would stand for the login that this run makes up for interim ACLs.
+    if (!keepsAcl && isAnonymous(target) && acl?.some(({ id }) => id.scheme === 'auth')) {
+      const message = `the ACL of ${path} has auth, which needs a login; add ${LOGIN_OPTIONS}`;
+      throw fileError(file.name, entry, message, ExitCode.denied);
+    }
     const action = planner.add(wanted);
     if (planner.blocked.size > 0) {
       const message = `${path} or its parent is ephemeral; stop its owner, or remove the entry`;
@@ -112,6 +117,10 @@ export async function planApply(
       ...note(ignoredAcls, 'An export does not change the ACL of an existing znode'),
     ],
   };
+}
+
+export function isAnonymous({ logins, isRoot }: Place['target']): boolean {
+  return !(logins.digest || logins.sasl || isRoot);
 }
 
 /** Returns the missing ones, parents first, and adds the nearest other one to `present`. */

@@ -6,7 +6,7 @@ import { isMap, isNode, isScalar, isSeq, Lexer, parseDocument, type Scalar } fro
 import { parseAcl } from '../../../common/formats/acl-text.ts';
 import { isValidId } from '../../../core/tree/acl/access.ts';
 import type { Acl } from '../../../core/tree/acl/acl.ts';
-import { childPath, PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
+import { childPath, isInSubtree, PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import type { Wanted } from '../../../server/changes/planner.ts';
 import { DUMP_LIMITS, LIMITS_TEXT, ROOT_KEY, SKIP_TAG } from './dump-format.ts';
@@ -71,10 +71,14 @@ class PartParser {
 
   *parse(root: string): Generator<Entry> {
     if (isTooLong(this.text)) this.fail(0, 'this entry is too long; check that it is a dump');
+    if (/^(?:<{7}|={7}|>{7})(?: |$)/m.test(this.text))
+      this.fail(0, 'this is a marker of a merge conflict; resolve that first');
     const { contents, errors } = parseDocument(this.text, YAML_OPTIONS);
     for (const { code, message, pos } of errors) {
-      const remedy =
-        code === 'TAB_AS_INDENT' ? 'indent with spaces' : `${QUOTE_REMEDY}, and ${ENTRY_REMEDY}`;
+      const hasTab = code === 'TAB_AS_INDENT' || this.text.includes('\n\t');
+      const remedy = hasTab
+        ? 'indent with spaces, not tabs'
+        : `${QUOTE_REMEDY}, and ${ENTRY_REMEDY}`;
       // An open quote is noticed only at the end of the entry.
       const offset = code === 'MISSING_CHAR' ? 0 : Math.min(pos[0], this.text.trimEnd().length);
       this.fail(offset, `invalid YAML (${message.slice(0, 80)}); ${remedy}`);
@@ -90,8 +94,10 @@ class PartParser {
   private parsePath(key: unknown, root: string): string {
     const name = this.parseText(key);
     if (name === ROOT_KEY) return root;
-    if (name.startsWith('/'))
-      this.fail(key, `paths are relative to ${root}, which is "${ROOT_KEY}"; remove the first /`);
+    if (name.startsWith('/')) {
+      const relative = name.slice(isInSubtree(name, root) ? childPath(root, '').length : 1);
+      this.fail(key, `paths are relative to ${root}; write "${relative.slice(0, 80) || ROOT_KEY}"`);
+    }
     if (isScalar(key) && key.type === 'PLAIN' && /^\s|\s$|\p{Cf}/u.test(name))
       this.fail(key, 'the path has an invisible character; retype it, or put it in quotes');
     const path = childPath(root, name);
@@ -151,6 +157,11 @@ class PartParser {
       this.fail(node, `YAML does not read this as text; ${QUOTE_REMEDY}`);
     if (isBlank(node))
       this.fail(node, 'the value is missing; write "" for an empty one, and quote a leading #');
+    const [start = 0, end] = node.range ?? [];
+    if (node.type === 'PLAIN' && this.text.slice(start, end).includes('\n'))
+      this.fail(node, `the value runs on into the next line; ${ENTRY_REMEDY}, or start it with |`);
+    if (node.type === 'PLAIN' && /^[ \t]+#\S/.test(this.text.slice(end)))
+      this.fail(node, `# starts a comment; ${QUOTE_REMEDY}, or put a space after the #`);
     const text = String(node.value);
     if (/\p{Cs}/u.test(text)) this.fail(node, 'a \\u escape is half of a pair; use !!binary');
     return text;

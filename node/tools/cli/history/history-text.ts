@@ -5,6 +5,7 @@ import { formatLocalTime } from '../../../common/formats/local-time.ts';
 import type { SessionId } from '../../../core/session-id.ts';
 import { maskDigest } from '../../../core/tree/acl/access.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
+import { isInherited } from '../../../core/tree/acl/inheritance.ts';
 import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import { formatZxid } from '../../../core/zxid.ts';
@@ -43,7 +44,7 @@ export function formatReplacement(from: Data, to: Data): string {
 
 /** Without password hashes, because output gets pasted into chats and bug reports. */
 export function formatAcl(acl: AclList): string {
-  return `ACL ${aclText(maskDigest(acl))}`;
+  return isInherited(acl) ? "the parent's ACL" : `ACL ${aclText(maskDigest(acl))}`;
 }
 
 export function typeOf(owner: SessionId): 'persistent' | 'ephemeral' | 'container' | 'ttl' {

@@ -17,7 +17,9 @@ export async function askYesOrNo(question: string): Promise<boolean> {
 /** For a command that has `--yes`, if that is not given. Rejects unless the user agrees. */
 export async function confirmWrite(verb: 'apply' | 'revert'): Promise<void> {
   if (!process.stdin.isTTY)
-    throw new CommandError(`nothing was changed. To ${verb} without a terminal, pass --yes`);
+    throw new CommandError(
+      `nothing was changed. To ${verb} without a terminal as input, pass --yes`,
+    );
   if (!(await askYesOrNo(verb === 'apply' ? 'Apply?' : 'Revert?')))
     throw new CommandError(`the ${verb} was not confirmed. Nothing was changed`);
 }
