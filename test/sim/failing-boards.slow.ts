@@ -178,6 +178,8 @@ describe('failing boards', () => {
     const [role, health, reason] = getStatus(cluster.view(cluster.leader), brokenBoard);
     assert.deepEqual([role, health], ['offline', 'failed']);
     assert.match(reason ?? '', /^its disk has failed: /);
+    const broken = cluster.view(cluster.leader).boards.find(({ sid }) => sid === brokenBoard.sid);
+    assert.equal(broken?.faultSignal, 'fileSystem');
   });
 
   it('the ensemble keeps serving when all boards are hot', async () => {

@@ -12,7 +12,8 @@ const PUMP = '/pump';
 const MINUTE_MS = 60_000;
 /** A board's fault reaches its contender, which waits for the others to report the same. */
 const MOVE_MS = 18_000;
-const HOT = createFinding({ reason: 'the processor was too hot' });
+const REASON = 'the processor was too hot';
+const HOT = createFinding({ reason: `${REASON}; a remark about the server` });
 const CHECKS = { checkIntervalMs: 1000, checkTimeoutMs: 1000 };
 
 /** A contender on each board. It takes half a second to stop its work, and then contends again. */
@@ -90,10 +91,10 @@ for (const access of ['open', 'closed']) {
         assert.deepEqual(seen, ['1', '3']);
         assert.deepEqual(pumps.messages.toSorted(), [
           '1 healthy again',
-          `1 standing back: ${HOT.reason}`,
-          `1 stepping down: ${HOT.reason}`,
+          `1 standing back: ${REASON}`,
+          `1 stepping down: ${REASON}`,
           '2 healthy again',
-          `2 standing back: ${HOT.reason}`,
+          `2 standing back: ${REASON}`,
         ]);
       },
       new Boards(3, [`picket.access=${access}`]),

@@ -1,5 +1,6 @@
 /** The library's locks, semaphores and elections. ../recipes runs them under faults. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import os from 'node:os';
 import { inspect } from 'node:util';
 import type { Client, Lock } from '../../../../node/client/library/index.ts';
@@ -41,6 +42,17 @@ function holdFrom(link: ClientLink, type: number): Promise<() => void> {
 }
 
 export const LOCK_CASES: Cases = {
+  async 'steps down for a failing check, on a machine without a board'({ zk }) {
+    const options = { boardHealth: true, checkIntervalMs: 10 };
+    let successor: Promise<Lock> | undefined;
+    const term = zk.lead('/pump', { ...options, check: () => !successor }, async ({ signal }) => {
+      successor = zk.lead('/pump', options);
+      await once(signal, 'abort');
+    });
+    await assert.rejects(term, { code: 'LockLost', reason: 'unhealthy' });
+    assert.ok((await successor)?.isHeld);
+  },
+
   async 'grants a lock in order, with growing tokens'({ zk, open }) {
     const first = await zk.lock('/l');
     assert.match(first.path, /^\/l\/_c_[\da-f-]{36}-lock-\d{10}$/);
