@@ -215,6 +215,20 @@ interopTest(
       assert.equal(await curator('leader', '/named', '-'), 'curator');
     });
 
+    await t.test('an unhealthy leader steps down for Curator and for kazoo', async () => {
+      for (const [index, other] of [curator, stockKazoo].entries()) {
+        const path = `/unhealthy-${index}`;
+        const term = await zk.lead(path, { check: () => false, checkIntervalMs: 10 });
+        await zk.create(`${path}/last-move`);
+        const taken = other('take', path, 'leader');
+        await until('the step-down', WAIT_MS, () => term.signal.aborted);
+        assert.equal((await zk.contenders(path))[0]?.path, term.path);
+        await term.release();
+        assert.equal(await taken, 'held');
+        await other('release', path, 'leader');
+      }
+    });
+
     await t.test("the library refuses the path of kazoo's semaphore", async () => {
       await kazoo('queue', '/seats', 'Semaphore');
       await until('kazoo', WAIT_MS, async () => (await kazoo('holders', '/seats', '-')) === 'H');

@@ -261,6 +261,14 @@ test('a leader that steps down holds until it releases, and other clients are he
     }
   }));
 
+test('a lone contender reports its check before its term begins', () =>
+  Stage.run(async (stage) => {
+    const [zk] = await stage.connect(stage.leader);
+    const said: string[] = [];
+    await zk.lead(PUMP, { check: () => false, onHealth: (it) => said.push(it) }, () => undefined);
+    assert.deepEqual(said, ['unhealthy: its check has failed: it returned false']);
+  }));
+
 test('a failing onHealth is reported, and delays nothing', () =>
   Stage.run(async (stage) => {
     const errors: Error[] = [];

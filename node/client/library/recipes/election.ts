@@ -155,6 +155,7 @@ class Candidate {
       this.say('standing back', problem.detail);
       return false;
     }
+    if (problem) this.say('unhealthy', problem.detail);
     this.state = 'accepted';
     return true;
   }

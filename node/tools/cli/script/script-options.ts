@@ -148,7 +148,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     .option('--no-board-health', 'lead even on a degraded board while healthy contenders wait')
     .option(
       '--check <command>',
-      'a shell command that fails while this contender is unhealthy; may be repeated',
+      'a shell command that fails while this contender is unhealthy; several run until one fails',
       parseCheck,
     )
     .addOption(durationOption('--check-interval', 'the pause between checks', '5s', 100))
