@@ -19,7 +19,7 @@ import { groupRecursiveDeletes, RECURSIVE_DELETE_GAP_MS } from '../queries/recur
 import { writeAll } from './batches.ts';
 import type { ApiCall } from './call.ts';
 import { encodeAcl, encodeContent } from './values.ts';
-import { checkNoLockout } from './write.ts';
+import { checkNoLockout, expectedStatOf } from './write.ts';
 
 /** A change with its context. Valid until the next `await`. */
 interface ChangeContext {
@@ -91,15 +91,17 @@ export async function undo(call: ApiCall): Promise<UndoGaps> {
   const context = findChange(call);
   const blocker = undoBlocker(call, context);
   if (blocker !== null) throw new HttpError(409, blocker);
-  const { change, gaps } = context;
+  const { change, gaps, node } = context;
   const { path, kind, oldAcl } = change;
+  const expected = node && expectedStatOf(node);
   if (kind === 'acl') {
     checkNoLockout(call, oldAcl ?? []);
-    await call.client.setAcl(path, oldAcl ?? [], version);
-  } else if (kind === 'created') await writeAll(call, [{ type: OpCode.delete, path, version }]);
-  else if (kind === 'data') {
+    await call.client.setAcl(path, oldAcl ?? [], version, expected);
+  } else if (kind === 'created') {
+    await writeAll(call, [{ type: OpCode.delete, path, version, expected }]);
+  } else if (kind === 'data') {
     const data = call.ui.changes.oldData(change);
-    await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
+    await writeAll(call, [{ type: OpCode.setData, path, data, version, expected }]);
   } else {
     const descendants = context.descendants.filter((it) => !isEphemeral(it));
     // `below` is the number of descendants that the preview showed. On a busy tree, some may have

@@ -2,9 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { createRequest } from '../../../../client/session/create-request.ts';
 import { OpCode } from '../../../../core/request/op-code.ts';
+import type { ExpectedStat } from '../../../../core/request/requests.ts';
 import { fixupAcl, OPTIONAL_SCHEMES } from '../../../../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../../../../core/tree/acl/acl.ts';
 import { parentOf } from '../../../../core/tree/path.ts';
+import type { Znode } from '../../../../core/tree/table/znode.ts';
 import { formatZxid } from '../../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { checkRequestSize, writeAll } from './batches.ts';
@@ -22,8 +24,8 @@ export async function createZnode(call: ApiCall): Promise<void> {
 export async function setData(call: ApiCall): Promise<void> {
   const { path, version } = call;
   const data = parseData(await call.body('text', 'base64'), 'The body');
-  checkSameZnode(call);
-  await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
+  const expected = expectSameZnode(call);
+  await writeAll(call, [{ type: OpCode.setData, path, data, version, expected }]);
 }
 
 export async function setAcl(call: ApiCall): Promise<void> {
@@ -35,9 +37,9 @@ export async function setAcl(call: ApiCall): Promise<void> {
   // rejecting it here would skip the lockout check.
   const stored = fixupAcl(acl, caller.ids, undefined, OPTIONAL_SCHEMES);
   if (typeof stored !== 'number') checkNoLockout(call, stored);
-  checkSameZnode(call);
+  const expected = expectSameZnode(call);
   if (typeof stored !== 'number' && isRepeatedAcl(call, stored)) return;
-  await call.client.setAcl(path, acl, version);
+  await call.client.setAcl(path, acl, version, expected);
 }
 
 export function checkNoLockout({ access }: ApiCall, acl: AclList): void {
@@ -52,10 +54,16 @@ function isRepeatedAcl({ tree, path, version }: ApiCall, acl: AclList): boolean 
   return node?.aversion === version + 1 && isDeepStrictEqual(encodeAcl(node.acl), encodeAcl(acl));
 }
 
+/** Makes a write fail if the leader has already replaced this znode, or changed its ACL. */
+export function expectedStatOf({ czxid, aversion }: Znode): ExpectedStat {
+  return { czxid, aversion, version: -1 };
+}
+
 /** A deleted and recreated znode can have the same version, so compare czxid too. */
-function checkSameZnode(call: ApiCall): void {
+function expectSameZnode(call: ApiCall): ExpectedStat | undefined {
   const { path, query } = call;
-  if (!query.has('czxid') || query.get('czxid') === formatZxid(call.requireReadable(path).czxid))
-    return;
+  if (!query.has('czxid')) return undefined;
+  const node = call.requireReadable(path);
+  if (query.get('czxid') === formatZxid(node.czxid)) return expectedStatOf(node);
   throw new HttpError(409, `The znode ${path} was deleted and recreated; reload it.`);
 }
