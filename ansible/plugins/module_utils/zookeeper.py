@@ -81,7 +81,7 @@ class ConnectionLost(ZooKeeperError):
 class Client:
     """
     `hosts` as [(host, port)], asked in their order; `credentials` is `user:password` or None. All
-    that the client does ends within `seconds`.
+    that the client does ends within `seconds`. A host without a port is the path of a Unix socket.
     """
 
     def __init__(self, hosts, credentials=None, seconds=60, tls=None, scheme='digest'):
@@ -231,7 +231,8 @@ class Client:
 
     def _open(self, host, port):
         self._patience = Deadline(min(ATTEMPT_SECONDS, self.deadline.left()))
-        self._socket = connect(host, port, self._patience, self._tls)
+        self._socket = (_connect_locally(host, self._patience) if port is None
+                        else connect(host, port, self._patience, self._tls))
         try:
             self._shake_hands()
             if self._credentials is not None:
@@ -350,3 +351,14 @@ def _explain_refusal(reply: Reader) -> None:
         raise Refused(AUTH_REQUIRED)
     raise ZooKeeperError(f'the ensemble is closed to {address}: set auth to one of its users, or '
                          f'run on any board: sudo picket allow {address}')
+
+
+def _connect_locally(path: str, deadline: Deadline) -> socket.socket:
+    connection = socket.socket(socket.AF_UNIX)
+    try:
+        connection.settimeout(max(0.1, deadline.left()))
+        connection.connect(path)
+    except OSError as error:
+        connection.close()
+        raise Unreachable(f'cannot be opened: {error.strerror or error}') from None
+    return connection

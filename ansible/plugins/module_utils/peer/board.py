@@ -79,7 +79,7 @@ class Board:
         # count also includes the znodes that say who may connect.
         if znodes > 0 and answer.get('Mode') in SERVING:
             host, port, tls = credentials.own_server(self.settings, self.data.sid)
-            return not own_entries.are_all((host, port), znodes, tls)
+            return not own_entries.are_all((host, port), self.data.data_dir, znodes, tls)
         return znodes > 0
 
     def report(self, reads_tree: bool) -> dict:

@@ -12,16 +12,17 @@ ACCESS_ZNODES = 2
 SECONDS = 10
 
 
-def are_all(place: tuple, znodes: int, tls=None) -> bool:
+def are_all(place: tuple, data_dir: str, znodes: int, tls=None) -> bool:
     """Whether all `znodes` that the server at `place` has beyond an empty tree are such entries."""
     # A session costs every card two transactions, so a larger tree is not read.
     if znodes > len(ELEMENTS) + SERVERS_MAX + ACCESS_ZNODES:
         return False
-    # Logins may be required. The password stays on this board.
+    # Logins may be required. The socket needs none, and the password stays on this board.
+    hosts = [(f'{data_dir}/picket-reserve.sock', None), place]
     text = durable.read_text(places.SUPER_LOGIN)
     login = super_login.parse(text) if text else None
     try:
-        with Client([place], login, seconds=SECONDS, tls=tls) as client:
+        with Client(hosts, login, seconds=SECONDS, tls=tls) as client:
             if client.children('/') == ['zookeeper']:
                 return znodes <= ACCESS_ZNODES
             path = ''
