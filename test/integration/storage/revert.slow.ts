@@ -373,6 +373,23 @@ describe('beside a running server', () => {
     assert.equal((await client.getChildren('/queue')).length, 4);
   });
 
+  it('restores a sequential znode again that has changed since, but spares a new one', async () => {
+    const flags = CreateMode.persistentSequential;
+    const add = (parent: string) => client.create(`${parent}/job-`, 'waiting', { flags });
+    for (const it of ['/jobs', '/jobs/gap', '/jobs/new', '/jobs/whole'])
+      await client.create(it, '');
+    await client.delete(await add('/jobs/gap'));
+    const jobs = [await add('/jobs/gap'), await add('/jobs/whole'), await add('/jobs/new')];
+    const args = ['revert', '/jobs', '--to', formatZxid(client.lastZxid), '--yes'];
+    await deleteAll('/jobs');
+    for (const it of ['/jobs', '/jobs/gap', '/jobs/new']) await client.create(it, '');
+    await add('/jobs/new');
+    await succeed(...args);
+    for (const it of jobs) await client.setData(it, 'done');
+    assert.equal((await picket(...args)).code, ExitCode.conflict);
+    assert.deepEqual(await Promise.all(jobs.map(textOf)), ['waiting', 'waiting', 'done']);
+  });
+
   it("gets past a parent's ACL as an ordinary user, and reports what it may not do", async () => {
     const loginFile = path.join(dir, 'login');
     fs.writeFileSync(loginFile, 'ana:secret', { mode: 0o600 });

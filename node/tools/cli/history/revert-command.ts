@@ -96,6 +96,7 @@ export function runRevert(root: string, options: RevertOptions): Promise<number>
     const plan = planRevert(root, target.state.znodes, present, {
       deletesNew: options.deleteNew,
       requestBytesMax: server.requestBytesMax,
+      changes: timeline.changes,
     });
     progress.clear();
     print(...describeTarget(root, target, endMs), '');

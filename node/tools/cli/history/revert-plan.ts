@@ -1,5 +1,5 @@
 /** Compares a subtree with an earlier state of it, and decides what `picket revert` changes. */
-import { isInSubtree, parentOf } from '../../../core/tree/path.ts';
+import { isInSubtree, nameOf, parentOf } from '../../../core/tree/path.ts';
 import type { ZnodeRecord } from '../../../core/tree/table/znode.ts';
 import {
   type Action,
@@ -8,8 +8,9 @@ import {
   type Plan,
   Planner,
 } from '../../../server/changes/planner.ts';
-import { estimateBytes } from '../../../server/changes/steps.ts';
+import { estimateBytes, PLACEHOLDER_NAME } from '../../../server/changes/steps.ts';
 import {
+  type Change,
   isEphemeral,
   isSameAcl,
   isSameData,
@@ -19,6 +20,8 @@ import {
 export interface PlanOptions {
   readonly deletesNew: boolean;
   readonly requestBytesMax: number;
+  /** What the journal has of the changes that led to the present state. */
+  readonly changes?: readonly Change[];
 }
 
 export interface RevertPlan extends Required<Plan> {
@@ -51,7 +54,7 @@ export function planRevert(
   root: string,
   past: Subtree,
   present: Subtree,
-  { deletesNew, requestBytesMax }: PlanOptions,
+  { deletesNew, requestBytesMax, changes = [] }: PlanOptions,
 ): RevertPlan {
   const lastingIn = (subtree: Subtree): Subtree =>
     new Map([...subtree].filter(([path, it]) => isRevertible(path, root) && !isEphemeral(it)));
@@ -62,7 +65,7 @@ export function planRevert(
   }
   const ephemerals = [...present.keys()].filter((it) => isEphemeral(present.get(it)));
   const aboveEphemerals = ancestorsOfAll(ephemerals);
-  const taken = deletesNew ? new Set() : findNewSequentials(past, present);
+  const taken = deletesNew ? new Set() : findNewSequentials(past, present, changes);
   const isTaken = (path: string): boolean =>
     taken.size > 0 && [path, ...ancestorsOfAll([path])].some((it) => taken.has(it));
   const blockedBySequentials = [...olds.keys()].filter(isTaken);
@@ -113,9 +116,13 @@ export function planRevert(
 
 /**
  * A recreated parent hands out the old numbers again. What a revert has restored also has another
- * `czxid`, but holds nothing new, apart from the entries that an interim ACL appends.
+ * `czxid`, but holds nothing new until it changes, apart from what an interim ACL appends.
  */
-function findNewSequentials(past: Subtree, present: Subtree): Set<string> {
+function findNewSequentials(
+  past: Subtree,
+  present: Subtree,
+  changes: readonly Change[],
+): Set<string> {
   const found = new Set<string>();
   for (const { path, data, acl } of present.values()) {
     if (isEphemeral(present.get(path))) continue;
@@ -127,7 +134,28 @@ function findNewSequentials(past: Subtree, present: Subtree): Set<string> {
       if (isRecreated && sequenceNumberOf(it, present) >= 0) found.add(it);
     }
   }
+  for (const path of found.size > 0 ? listRestored(past, present, changes) : []) found.delete(path);
   return found;
+}
+
+/**
+ * The present znodes that a revert has created with their old data. The journal has no create
+ * flags, so one that got the next number and came by itself may be new, and is not listed.
+ */
+function listRestored(past: Subtree, present: Subtree, changes: readonly Change[]): string[] {
+  const creates = changes.filter((it) => it.kind === 'create');
+  const reverts = new Set(
+    creates.filter(({ path }) => nameOf(path) === PLACEHOLDER_NAME).map((it) => `${it.session}`),
+  );
+  const restored = creates.filter(({ path, zxid, session, data, parentCversion }) => {
+    const old = past.get(path);
+    if (old === undefined || present.get(path)?.czxid !== zxid) return false;
+    const hasNextNumber = Number(path.slice(-10)) === parentCversion - 1;
+    const cameWithParent = present.get(parentOf(path))?.czxid === zxid;
+    const isFromRevert = !hasNextNumber || cameWithParent || reverts.has(`${session}`);
+    return isFromRevert && isSameData(old.data, data);
+  });
+  return restored.map(({ path }) => path);
 }
 
 /** -1 if it has none. Other names end in ten digits too, such as a time. */
