@@ -51,6 +51,8 @@ test('a managed restore keeps all boards closed, and another is refused', async 
   await systemctl('stop');
   const byHand = `restore ${a.path('plain.backup')} --yes`;
   await a.refuses(byHand, ExitCode.invalidInvocation, /would open.*picket\.access=closed/s);
+  fs.appendFileSync(a.file, '# BEGIN picket.cluster\n');
+  await a.refuses(byHand, ExitCode.invalidInvocation, /would open/);
   a.set('picket.access=closed');
   await a.succeeds(byHand);
 });

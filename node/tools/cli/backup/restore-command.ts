@@ -186,9 +186,9 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
 
 /** A backup from before `picket access close` must not open the ensemble again. */
 function mustClose(config: PeerConfig, { zxid }: BackupSummary, options: RestoreOptions): boolean {
-  // The playbooks write the key, unless the inventory says that the ensemble is open.
-  const isDecided = config.logins.access === 'closed' || config.installation === 'ansible';
-  if (isDecided || !readRecoveryFile(config.dataDir).wasClosed) return false;
+  // The playbook sets this record aside first, because its inventory decides.
+  const { wasClosed } = readRecoveryFile(config.dataDir);
+  if (config.logins.access === 'closed' || !wasClosed) return false;
   // All boards must get the same tree, so the others must copy this one. At zxid 0, they do not.
   if (config.mode !== 'standalone' && (!options.manageServices || zxid === 0))
     throw invocationError(
