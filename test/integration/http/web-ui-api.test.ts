@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { after, before, test } from 'node:test';
+import { connect } from '../../../node/client/library/index.ts';
 import { ZooKeeperClient } from '../../../node/client/session/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
@@ -272,6 +273,18 @@ test('each session has its lock, also far back in the queue', async (t) => {
       { path: '/queue', kind: 'lock', isHolder: false, identifier: 'ninth' },
     ],
   );
+});
+
+test("a contender's twin is neither listed nor counted", async (t) => {
+  const zk = await connect(ensemble.connectString);
+  t.after(() => zk.close());
+  await zk.lock('/twinned');
+  const { count, ephemerals } = await ana.get('count?path=/twinned');
+  assert.deepEqual([count, ephemerals.length], [2, 1]);
+  const [{ session }] = (await ana.get('lock?path=/twinned')).lock.contenders;
+  const holder = await ana.get(`session?id=${session}`);
+  assert.deepEqual([holder.ephemerals, holder.paths], [1, ephemerals]);
+  await deleteAll('/twinned');
 });
 
 test('beside a busy znode, an old change is found, compared and undone', async () => {

@@ -2,6 +2,7 @@
  * Recursive delete, and its immediate undo. The subtree must have the znodes that `countSubtree`
  * previewed, whatever their data, and the caller must be allowed to delete all of them.
  */
+import { isTwin } from '../../../../core/locks/twins.ts';
 import { OpCode } from '../../../../core/request/op-code.ts';
 import type { CreateRequest, DeleteRequest } from '../../../../core/request/requests.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
@@ -21,8 +22,8 @@ export function countSubtree(call: ApiCall): Promise<SubtreeCount> {
   return call.runLimited('subtrees', async () => {
     // A long walk can miss a znode that is created meanwhile, so it vouches for no later change.
     const { lastZxid } = call.tree;
-    const { ops, preview, zxid } = await planDelete(call, false);
-    return { count: ops.length, ...preview, zxid: formatZxid(Math.min(zxid, lastZxid)) };
+    const { preview, zxid } = await planDelete(call, false);
+    return { ...preview, zxid: formatZxid(Math.min(zxid, lastZxid)) };
   });
 }
 
@@ -72,7 +73,7 @@ function planRestore(call: ApiCall): { ops: CreateRequest[]; restoration: Restor
 interface Plan {
   /** The deletes, with children before their parents. */
   readonly ops: readonly DeleteRequest[];
-  readonly preview: Omit<SubtreeCount, 'count' | 'zxid'>;
+  readonly preview: Omit<SubtreeCount, 'zxid'>;
   readonly zxid: Zxid;
   /** The data for `restoreSubtree`. Complete only with `shouldCopy` and `isRestorable`. */
   readonly copy: DeletedSubtree;
@@ -86,6 +87,7 @@ async function planDelete(call: ApiCall, shouldCopy: boolean): Promise<Plan> {
   const creates: CreateRequest[] = [];
   const ephemerals: string[] = [];
   const { changes } = call.ui;
+  let count = 0;
   let zxid = 0;
   let bytes = 0;
   let canRecreate = true;
@@ -100,7 +102,9 @@ async function planDelete(call: ApiCall, shouldCopy: boolean): Promise<Plan> {
       throw new HttpError(403, `Nothing was deleted: you lack permission to ${verb} ${path}.`);
     }
     ops.push({ type: OpCode.delete, path, version: -1 });
-    if (node.isEphemeral) ephemerals.push(path);
+    const isHidden = node.isEphemeral && isTwin(path) && path !== call.path;
+    if (!isHidden) count += 1;
+    if (!isHidden && node.isEphemeral) ephemerals.push(path);
     zxid = Math.max(zxid, node.czxid, node.pzxid);
     bytes += changes.sizeOf(path, node.dataLength, node.acl);
     if (shouldCopy && !node.isEphemeral && bytes <= WEB_UI_LIMITS.subtreeBytesMax) {
@@ -114,10 +118,10 @@ async function planDelete(call: ApiCall, shouldCopy: boolean): Promise<Plan> {
   const isUndoable = canRecreate && changes.canHold(ops.length, bytes);
   const endsLogin = loginUses > 0 && loginUses >= call.tree.countDigestUses(login?.id ?? '');
   const isRestorable =
-    canRecreate && bytes <= WEB_UI_LIMITS.subtreeBytesMax && ephemerals.length < ops.length;
+    canRecreate && bytes <= WEB_UI_LIMITS.subtreeBytesMax && ephemerals.length < count;
   return {
     ops: ops.reverse(),
-    preview: { ephemerals, isUndoable, isRestorable, endsLogin },
+    preview: { count, ephemerals, isUndoable, isRestorable, endsLogin },
     zxid,
     copy: { user: call.caller.user, creates, bytes },
   };

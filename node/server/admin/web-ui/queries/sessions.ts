@@ -2,6 +2,7 @@
  * Lists sessions. Every server has all global sessions and their ephemerals, but a connection, with
  * its address and watches, is known only to the server that holds it.
  */
+import { isTwin } from '../../../../core/locks/twins.ts';
 import type { SessionId } from '../../../../core/session-id.ts';
 import type { DataTree } from '../../../../core/tree/data-tree.ts';
 import { parseZnodeData } from '../../../isos/json.ts';
@@ -21,6 +22,8 @@ const PATH_CHARS_MAX = 200_000;
 /** Larger znodes are assumed not to be service registry entries, and are not parsed. */
 const REGISTRY_ENTRY_BYTES_MAX = 8192;
 const ROW_UNITS = 100;
+/** Bounds the time for a row. Among a session's later ephemerals, twins count too. */
+const TWIN_SCAN_MAX = 200;
 const RATE_INTERVAL_MS = 1000;
 
 /** Taken only while somebody looks, so that requests cost nothing extra. */
@@ -75,7 +78,7 @@ export function describeSession(
     sid: knownSid ?? id.hi >>> 24,
     isSidCurrent: knownSid !== null,
     sinceMs: times.length === 0 ? null : Math.min(...times),
-    ephemerals: tree.ephemeralsCountOf(id),
+    ephemerals: tree.ephemeralsCountOf(id) - countTwins(tree, id),
     isLease: mayBeRegistryEntry && leaseOf(parseZnodeData(readable.dataView)) === String(id),
     connection,
   };
@@ -94,13 +97,22 @@ export function* listEphemeralPaths(
   let chars = 0;
   for (const node of tree.ephemeralNodesOf(id)) {
     const reachable = new ReachableSet(tree.get('/'), access);
-    if (access.canRead(node.acl) && reachable.has(node)) {
+    if (!isTwin(node.name) && access.canRead(node.acl) && reachable.has(node)) {
       chars += node.path.length;
       if (paths.push(node.path) === rowsMax || chars > PATH_CHARS_MAX) break;
     }
     yield (1 + reachable.units) * WorkUnits.znode;
   }
   return paths;
+}
+
+function countTwins(tree: DataTree, id: SessionId): number {
+  let [seen, twins] = [0, 0];
+  for (const { name } of tree.ephemeralNodesOf(id)) {
+    if (++seen > TWIN_SCAN_MAX) break;
+    if (isTwin(name)) twins += 1;
+  }
+  return twins;
 }
 
 type Listed = readonly [SessionId, ClientSession | undefined];
