@@ -65,6 +65,7 @@ interopTest('interruptions of the web UI', ['chromium'], async (t) => {
   await t.test('a tab that was hidden is gray until it has reloaded', testHiddenTab);
   await t.test('a slow save leaves another editor alone', testSlowSave);
   await t.test('a save that is repeated after a lost reply succeeds', testLostReply);
+  await t.test('a delete whose reply is lost can be undone', testLostDelete);
   await t.test('input outlasts a forced logout', testLogout);
 });
 
@@ -201,6 +202,22 @@ async function testLostReply(t: TestContext): Promise<void> {
   await ana.click('Add');
   await ana.fill('Name', 'child');
   await saveTwice('Create', 'Created /lost/child');
+}
+
+async function testLostDelete(t: TestContext): Promise<void> {
+  await client.create('/gone', 'precious');
+  const ana = await logIn(t, 'tree/gone');
+  await ana.click('Delete');
+  const deletion = intercept(/^DELETE/);
+  await ana.click('Delete 1 znode');
+  const [request, response] = await deletion;
+  forward(request, new http.ServerResponse(request));
+  await until('the delete', WAIT_MS, async () => (await client.exists('/gone')) === null);
+  response.writeHead(504).end();
+  await ana.expectText('Undo recreates 1 znode');
+  await ana.page.keyboard.press('Escape');
+  await ana.click('Undo');
+  await ana.expectText('precious');
 }
 
 async function testLogout(t: TestContext): Promise<void> {

@@ -13,6 +13,7 @@ import { HttpError } from '../../../http/http-error.ts';
 import type { DeleteResponse, Restoration, SubtreeCount } from '../api-types.ts';
 import type { DeletedSubtree } from '../history/deleted-subtrees.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
+import { undoTokenOf } from '../undo-token.ts';
 import { writeAll } from './batches.ts';
 import type { ApiCall } from './call.ts';
 import { recreateRequest } from './changes.ts';
@@ -37,7 +38,10 @@ export function deleteSubtree(call: ApiCall): Promise<DeleteResponse> {
       throw new HttpError(409, `Nothing was deleted: ${reason}.`);
     }
     await writeAll(call, ops);
-    return shouldKeep && preview.isRestorable ? { token: call.ui.deleted.add(copy) } : {};
+    if (!shouldKeep || !preview.isRestorable) return {};
+    const token = undoTokenOf(call.path, countedZxid);
+    call.ui.deleted.add(token, copy);
+    return { token };
   });
 }
 

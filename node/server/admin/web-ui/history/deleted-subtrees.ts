@@ -2,7 +2,6 @@
  * Copies of the subtrees that were recently deleted through the web UI. On a busy server the change
  * history is complete for only seconds, which is too short for a person to notice a mistake.
  */
-import { randomUUID } from 'node:crypto';
 import type { CreateRequest } from '../../../../core/request/requests.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 
@@ -24,19 +23,18 @@ export class DeletedSubtrees {
   private bytes = 0;
   private znodes = 0;
 
-  /** Returns the token for `find`. Older copies are dropped if the limits require it. */
-  add(subtree: DeletedSubtree): string {
+  /** Older copies are dropped if the limits require it. */
+  add(token: string, subtree: DeletedSubtree): void {
     const { subtreeBytesMax, subtreeZnodesMax, restoreMs } = WEB_UI_LIMITS;
+    this.remove(token);
     this.bytes += subtree.bytes;
     this.znodes += subtree.creates.length;
     for (const oldest of this.entries.keys()) {
       if (this.bytes <= subtreeBytesMax && this.znodes <= subtreeZnodesMax) break;
       this.remove(oldest);
     }
-    const token = randomUUID();
     const expiry = setTimeout(() => this.remove(token), restoreMs).unref();
     this.entries.set(token, { ...subtree, expiry });
-    return token;
   }
 
   find(token: string, user: string | null): DeletedSubtree | undefined {

@@ -7,7 +7,8 @@ test('copies of deleted subtrees share one size limit, and expire', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const copies = new DeletedSubtrees();
   const half = { user: 'ana', creates: [], bytes: WEB_UI_LIMITS.subtreeBytesMax / 2 };
-  const tokens = [copies.add(half), copies.add(half), copies.add(half)];
+  const tokens = ['a', 'b', 'c'];
+  for (const token of tokens) copies.add(token, half);
   const kept = (): boolean[] => tokens.map((token) => copies.find(token, 'ana') !== undefined);
   assert.deepEqual(kept(), [false, true, true]);
   t.mock.timers.tick(WEB_UI_LIMITS.restoreMs);

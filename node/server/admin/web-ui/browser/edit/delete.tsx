@@ -5,7 +5,8 @@ import { printable } from '../../../../../core/printable.ts';
 import { pluralize } from '../../../../../core/quantities.ts';
 import { isInSubtree, parentOf } from '../../../../../core/tree/path.ts';
 import type { DeleteResponse, SubtreeCount } from '../../api-types.ts';
-import { refresh, remove } from '../api.ts';
+import { undoTokenOf } from '../../undo-token.ts';
+import { refresh, remove, TRANSIENT_STATUSES } from '../api.ts';
 import { Form } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { Field } from '../parts/fields.tsx';
@@ -23,6 +24,9 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
   const submit = async (zxid: string, ephemeralCount: number): Promise<string> => {
     const query = { path, zxid, keep: 'true' };
     const { token } = await remove<DeleteResponse>('subtree', query).catch((error) => {
+      // The offer appears only if the server has a copy, that is, if the delete took effect.
+      if (TRANSIENT_STATUSES.includes(error.status))
+        offerUndo({ token: undoTokenOf(path, zxid), path, ephemeralCount });
       // The subtree may have changed, so recount it and ask for confirmation again.
       setTyped('');
       refresh();
