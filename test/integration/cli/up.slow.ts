@@ -55,6 +55,15 @@ async function runExpectingFailure(
 }
 
 describe('picket up', () => {
+  test('can be closed, because its own broker serves only this machine', async (context) => {
+    const plan = await freePlan(1);
+    const program = up(plan);
+    context.after(() => program.stop());
+    await program.waitFor(/Ctrl-C/, WAIT_MS);
+    const close = ['access', 'close', '--yes', '--config', plan.peers[0]?.configFile ?? ''];
+    assert.match(await picketOutput(close), /Closed the ensemble/);
+  });
+
   test('three servers publish events, survive a leader kill, stop on Ctrl-C and keep their data', async (context) => {
     const plan = await freePlan(3);
     const first = up(plan);

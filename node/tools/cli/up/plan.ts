@@ -182,6 +182,8 @@ export function generateZooCfg(plan: UpPlan, server: ServerPlan, superDigest: st
   for (const [key, file] of listMqttTlsFiles(plan.options)) {
     lines.push(`${key}=${escapePropertyValue(file)}`);
   }
+  // The embedded broker listens only on loopback, which a closed ensemble admits anyway.
+  if (plan.mqttPort !== undefined) lines.push('picket.mqtt.public=true');
   lines.push(...mqttFeatureLines(plan.options));
   // A single server runs standalone, as in ZooKeeper.
   if (plan.peers.length > 1) {
