@@ -148,6 +148,8 @@ describe('picket backup and restore', () => {
     const startedAtSeconds = Math.floor(Date.now() / 1000);
     good = await backUp(backups, '--keep', '1');
     assert.notEqual(good.file, first.file);
+    const verified = await runPicket(['log', 'verify', '--json', good.file]);
+    assert.equal(JSON.parse(verified.stdout).znodes, good.znodes);
     assert.deepEqual(fs.readdirSync(backups), [path.basename(good.file)]);
     assert.equal(fs.statSync(good.file).mode & 0o777, 0o600);
     assert.deepEqual([good.ensembleId, good.znodes], [ensembleId, 6]);

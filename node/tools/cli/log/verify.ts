@@ -138,7 +138,8 @@ export async function verifyFile(file: string): Promise<FileReport> {
   if (segmentSeq(name) !== null) {
     return catchDamage(file, () => verifySegment(openSegment(file, disk.readFileSync(file)), null));
   }
-  let znodes = 0;
+  // The root counts twice, as in `srvr` and `picket backup`.
+  let znodes = 1;
   let sessions = 0;
   const sink = { addSession: () => (sessions += 1), addNode: () => (znodes += 1) };
   try {
