@@ -22,7 +22,7 @@ import type { ZooKeeperClient } from '../session/zookeeper-client.ts';
 import type { Created, Stat } from './api.ts';
 import { badArguments } from './arguments.ts';
 import { Connection } from './connection.ts';
-import { type Deadline, NO_DEADLINE } from './deadline.ts';
+import { type Deadline, NO_DEADLINE, onAbort } from './deadline.ts';
 import { isError, isPlainNoAuth, PicketError, withOutcome } from './errors.ts';
 import { requireParent, sendMulti, unmask } from './parent-acls.ts';
 import { type Parent, type ParentPolicy, plainParents } from './parents.ts';
@@ -402,13 +402,16 @@ async function createChroot(
   if (chroot === '') return;
   const hosts = serverList.ordered().map(formatHostPort).join();
   const timeoutMs = Math.max(1, deadline.atMs - env.nowMs());
-  const closed = new AbortController();
-  const abortIfClosed = (): void => {
-    if (connection.state === 'closed') closed.abort();
+  const isClosed = (): boolean => connection.state === 'closed';
+  // Node.js never frees a signal of `AbortSignal.any` that has a listener, nor what that refers to.
+  const stop = new AbortController();
+  const { signal } = stop;
+  const stopIfDue = (): void => {
+    if (isClosed() || deadline.signal?.aborted) stop.abort(deadline.signal?.reason);
   };
-  listeners.add(abortIfClosed);
-  abortIfClosed();
-  const signal = AbortSignal.any([closed.signal, deadline.signal ?? []].flat());
+  listeners.add(stopIfDue);
+  const cancelAbort = onAbort(deadline.signal, stopIfDue);
+  stopIfDue();
   const outerDeadline = { ...deadline, signal };
   let outer: Connection | undefined;
   try {
@@ -422,11 +425,12 @@ async function createChroot(
     await ensurePath(outer, chroot, plainParents, chrootAcl, outerDeadline);
   } catch (error) {
     // If the client is closed, the `sync` below reports that.
-    if (!closed.signal.aborted) throw error;
+    if (!isClosed()) throw error;
   } finally {
-    listeners.delete(abortIfClosed);
+    listeners.delete(stopIfDue);
+    cancelAbort();
     await outer?.close();
   }
   // With the call's own deadline, a closing client would let the request through.
-  await connection.read('/', closed.signal.aborted ? NO_DEADLINE : deadline, (it) => it.sync('/'));
+  await connection.read('/', isClosed() ? NO_DEADLINE : deadline, (it) => it.sync('/'));
 }
