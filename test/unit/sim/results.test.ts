@@ -84,6 +84,20 @@ test('accepts responses that match the zxid order', () => {
   fixture.check();
 });
 
+test('after a full disk, accepts SystemError only for a write that adds data', () => {
+  const check = (data: Buffer): void => {
+    const { builder, two } = new Fixture();
+    const set = builder.addRequest(two, { type: OpCode.setData, path: '/a', data, version: -1 }, 3);
+    builder.commit(two, set.xid, { type: OpCode.error, err: ErrorCode.systemError });
+    builder.addResponse(set, zxidOf(4), ErrorCode.systemError, 4);
+    const faults = [{ kind: 'full', target: 1, atMs: 0, forMs: 1 }] as const;
+    const scene = { ...builder.scene, plan: { ...builder.scene.plan, faults } };
+    new Results(scene, builder.agreement).finish();
+  };
+  check(Buffer.from('12'));
+  assert.throws(() => check(DATA), /is systemError/i);
+});
+
 test('detects a write whose result contradicts the order', () => {
   const fixture = new Fixture();
   fixture.builder.addResponse(

@@ -123,8 +123,8 @@ export class ResponseChecker {
       this.fail(operation, `took effect at ${zxidText()}, after its session ended`);
     }
     const { request } = operation;
-    const mayGrow = 'data' in request || 'acl' in request || 'ops' in request;
-    if (err === ErrorCode.systemError && mayGrow && this.options.mayBeFull) return null;
+    if (err === ErrorCode.systemError && this.options.mayBeFull && mayGrow(request, this.model))
+      return null;
     if ('flags' in request) {
       const problem = this.options.quotas?.findProblem(request.path, err, header.zxid) ?? null;
       if (problem !== null) this.fail(operation, `${problem} at ${zxidText()}`);
@@ -254,4 +254,11 @@ export function describeStatDifference(stat: Stat, expected: Stat | undefined): 
 
 function formatData(data: Data): string {
   return data === null ? 'null' : Buffer.from(data).toString();
+}
+
+/** Within a multi, an earlier operation may have shortened the data. */
+function mayGrow(request: Operation['request'], model: ZnodeModel): boolean {
+  if ('ops' in request) return request.ops.some((it) => 'data' in it);
+  if (request.type !== OpCode.setData) return 'acl' in request;
+  return (request.data?.length ?? 0) > (model.statOf(request.path)?.dataLength ?? Infinity);
 }
