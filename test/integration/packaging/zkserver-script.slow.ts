@@ -7,7 +7,7 @@ import { after, afterEach, before, describe, it } from 'node:test';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { picketSkipReason, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { killAll, Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const BIN = path.join(REPO_DIR, 'deploy/bin');
@@ -23,6 +23,9 @@ interface Outcome {
 let dir: string;
 let port: number;
 let config: string;
+
+// A test that times out leaves its program, which would keep this process alive.
+after(killAll);
 
 function runScript(
   script: string,
