@@ -11,7 +11,7 @@ import type { Lock as ShownLock } from '../../../node/server/admin/web-ui/api-ty
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';
 import { WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';
-import { KAZOO_ENV } from '../../helpers/apache/versions.ts';
+import { isZooKeeper39, KAZOO_ENV } from '../../helpers/apache/versions.ts';
 import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
 import { CURATOR_CLASS_PATH, PYTHON } from '../../helpers/interop/software.ts';
@@ -284,9 +284,10 @@ interopTest(
         [4, 5, 6, 8, 9].map((index) => locks[index]?.contenders[0]?.identifier),
         ['curator', 'curator', 'kazoo', 'kazoo', 'kazoo'],
       );
-      // One thread holds the write lock and the read lock.
+      // One thread holds the write lock and the read lock. Debian's Curator 5.4 gives the latter a
+      // new number, so it looks like that of another thread, which waits.
       await curator('queue', '/downgraded', 'downgrade');
-      await awaitShown(curator, '/downgraded', 'H', 'HH');
+      await awaitShown(curator, '/downgraded', 'H', isZooKeeper39 ? 'HH' : 'HW');
     });
 
     await t.test('a group', async () => {
