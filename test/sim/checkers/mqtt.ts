@@ -6,7 +6,8 @@
  * the events, and mqtt-locks.ts the lock topics.
  *
  * Data is published only if its znode is world-readable, both at the commit and in the sender's
- * tree. In the end the broker retains the data of exactly those znodes.
+ * tree. In the end the broker retains the data of exactly those znodes. No topic names a znode
+ * that was hidden all along, by its own ACL and its parent's.
  */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
@@ -16,7 +17,7 @@ import { STREAM } from '../ensemble.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import { GapChecker } from './mqtt-gaps.ts';
-import { isPublic, MqttHistory } from './mqtt-history.ts';
+import { isHidden, isPublic, MqttHistory } from './mqtt-history.ts';
 import { checkLockTopics, findLockLeak, LOCK } from './mqtt-locks.ts';
 import type { Results } from './results.ts';
 
@@ -24,6 +25,7 @@ const RULE = 'published';
 const EVENT = 'picket/event';
 const STATE = 'picket/state';
 const VALUE = 'picket/value';
+const ZNODE_TOPIC = /^picket\/(?:event|state|value|lock)(\/.+)$/;
 
 interface Message {
   readonly topic: string;
@@ -64,6 +66,8 @@ export class MqttChecker implements Checker {
   /** The payloads of events that had left the sender's ring. */
   private readonly evicted = new Set<string>();
   private readonly dataMessages: DataMessage[] = [];
+  /** Each znode must have been visible at some time from `first` to `last`. */
+  private readonly names: { topic: string; path: string; first: Zxid; last: Zxid }[] = [];
 
   constructor(
     scene: Pick<CheckerContext, 'ensemble' | 'plan'>,
@@ -84,6 +88,7 @@ export class MqttChecker implements Checker {
     broker.onSent = (topic, payload, senderSid) => {
       gaps.onSent(topic, payload, senderSid);
       const tree = scene.ensemble.boards.find(({ sid }) => sid === senderSid)?.peer?.replica.tree;
+      if (tree !== undefined) this.recordName(topic, payload, tree.lastZxid);
       if (topic.startsWith(LOCK) && tree !== undefined) {
         this.lockReports += 1;
         this.lockLeak ??= findLockLeak(payload, tree, broker.settingsOf(senderSid));
@@ -106,17 +111,32 @@ export class MqttChecker implements Checker {
     const { ensemble, plan } = this.scene;
     const { broker } = ensemble;
     if (broker === null) return;
+    const history = new MqttHistory(this.results.committed);
+    for (const { topic, path, first, last } of this.names) {
+      if (history.wasVisible(path, first, last)) continue;
+      throw new Violation(RULE, `${topic} is published although the znode is hidden`);
+    }
     if (plan.broker !== 'reconfigured') {
-      this.checkEvents(new PathFilter(broker.settingsOf(1).selection));
+      this.checkEvents(new PathFilter(broker.settingsOf(1).selection), history);
     }
     this.checkDataMessages();
     this.checkState(broker);
-    this.gaps?.finish(new MqttHistory(this.results.committed), ensemble.prng(STREAM.subscribers));
+    this.gaps?.finish(history, ensemble.prng(STREAM.subscribers));
   }
 
-  private checkEvents(filter: PathFilter): void {
+  private recordName(topic: string, payload: string, lastZxid: Zxid): void {
+    const path = ZNODE_TOPIC.exec(topic)?.[1];
+    if (path === undefined) return;
+    const hasFields = payload !== '' && !topic.startsWith(VALUE);
+    const { zxid = lastZxid, event } = hasFields ? JSON.parse(payload) : { zxid: 0, event: '' };
+    this.names.push({ topic, path, first: Number(zxid), last: event ? Number(zxid) : lastZxid });
+  }
+
+  private checkEvents(filter: PathFilter, history: MqttHistory): void {
     const groups = groupByTransaction(
-      this.results.changes.filter((it) => filter.isSelected(it.path)),
+      this.results.changes.filter(
+        ({ path, zxid }) => filter.isSelected(path) && history.wasVisible(path, zxid, zxid),
+      ),
     );
     const indexByZxid = new Map(groups.map(({ zxid }, index) => [zxid, index]));
     let next = 0;
@@ -189,8 +209,9 @@ export class MqttChecker implements Checker {
     const topics = new Set(
       [...retained.keys()].filter((topic) => topic.startsWith(STATE) || topic.startsWith(VALUE)),
     );
-    for (const { path, mzxid, acl, data } of tree.all()) {
-      if (!filter.isSelected(path)) continue;
+    for (const node of tree.all()) {
+      const { path, mzxid, acl, data } = node;
+      if (!filter.isSelected(path) || isHidden(node)) continue;
       const suffix = path === '/' ? '' : path;
       const value =
         publishesValues && isPublic(acl) ? Buffer.from(data ?? []).toString('latin1') : '';
@@ -211,7 +232,10 @@ export class MqttChecker implements Checker {
       throw new Violation(RULE, `the broker retains ${text}`);
     }
     for (const topic of topics)
-      throw new Violation(RULE, `the broker retains ${topic}, which is deleted or not selected`);
+      throw new Violation(
+        RULE,
+        `the broker retains ${topic}, which is deleted, hidden or excluded`,
+      );
   }
 }
 
