@@ -26,7 +26,10 @@ export function findLockLeak(
   const filter = new PathFilter(selection);
   for (const { id, token } of JSON.parse(payload || '{}').holders ?? []) {
     const node = [...tree.all()].find((it) => it.czxid === token);
-    if (node === undefined || (isShown(node, filter) && mayShow(id, node))) continue;
+    if (node === undefined) continue;
+    // An ACL can hide the holder while the report is queued.
+    const wasVisible = !isHidden(node) || node.aversion + node.parent.aversion > 0;
+    if (filter.isSelected(node.path) && wasVisible && mayShow(id, node)) continue;
     return new Violation(RULE, `${payload} reveals too much of ${node.path}`);
   }
   return undefined;

@@ -128,8 +128,10 @@ export class MqttChecker implements Checker {
     const path = ZNODE_TOPIC.exec(topic)?.[1];
     if (path === undefined) return;
     const hasFields = payload !== '' && !topic.startsWith(VALUE);
-    const { zxid = lastZxid, event } = hasFields ? JSON.parse(payload) : { zxid: 0, event: '' };
-    this.names.push({ topic, path, first: Number(zxid), last: event ? Number(zxid) : lastZxid });
+    const { zxid, holders, event } = JSON.parse(hasFields ? payload : '{}');
+    // A message can wait in the outbox, so it may be as old as what it reports.
+    const first = Number(zxid ?? holders?.[0]?.token ?? 0);
+    this.names.push({ topic, path, first, last: event ? first : lastZxid });
   }
 
   private checkEvents(filter: PathFilter, history: MqttHistory): void {

@@ -63,11 +63,13 @@ describe('a hidden znode', () => {
       bench.create('/p/open');
       driver.write(setData('/p/secret', 'x'));
       driver.write(remove('/p/secret/gone'));
+      broker.settle();
       broker.restart(new Map());
       bench.pages({ op: 'events', after: position });
       bench.pages({ op: 'state' });
       assert.deepEqual(retained(), ['/a', '/p', '/p/open', ...(publishesAll ? ['/p/secret'] : [])]);
       assert.equal(JSON.stringify(broker.published).includes('secret'), publishesAll);
+      assert.equal(broker.subscriber.summary.includes('/p/secret'), publishesAll);
       assert.equal(broker.subscriber.gaps, 0);
     });
   }
