@@ -254,8 +254,8 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     file: 'server/mqtt/bridge',
     from: 'this.record(child);',
     to: ';',
-    narrow: lockPlan('reliable'),
-    seedsMax: 10,
+    test: 'unit/server/mqtt/hidden-znodes.test',
+    seedsMax: 0,
   },
   {
     name: 'hung-leader-overwrites-state',
