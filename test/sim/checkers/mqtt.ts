@@ -58,7 +58,8 @@ export class MqttChecker implements Checker {
   resyncs = 0;
   lockReports = 0;
   readonly gaps: GapChecker | undefined;
-  private privateValue: string | undefined;
+  /** Values that were sent while their path had a private znode. */
+  private readonly suspectValues: { path: string; lastZxid: Zxid }[] = [];
   private lockLeak: Violation | undefined;
   private readonly scene: Pick<CheckerContext, 'ensemble' | 'plan'>;
   private readonly results: Pick<Results, 'changes' | 'committed'>;
@@ -94,8 +95,9 @@ export class MqttChecker implements Checker {
         this.lockLeak ??= findLockLeak(payload, tree, broker.settingsOf(senderSid));
       }
       if (topic.startsWith(VALUE)) {
-        const acl = tree?.get(topic.slice(VALUE.length) || '/')?.acl;
-        if (payload !== '' && !isPublic(acl)) this.privateValue ??= topic;
+        const path = topic.slice(VALUE.length) || '/';
+        if (payload !== '' && tree !== undefined && !isPublic(tree.get(path)?.acl))
+          this.suspectValues.push({ path, lastZxid: tree.lastZxid });
         return;
       }
       const { path, zxid, data, event } = JSON.parse(payload || '{}');
@@ -119,7 +121,7 @@ export class MqttChecker implements Checker {
     if (plan.broker !== 'reconfigured') {
       this.checkEvents(new PathFilter(broker.settingsOf(1).selection), history);
     }
-    this.checkDataMessages();
+    this.checkDataMessages(history);
     this.checkState(broker);
     this.gaps?.finish(history, ensemble.prng(STREAM.subscribers));
   }
@@ -174,10 +176,11 @@ export class MqttChecker implements Checker {
     throw new Violation(RULE, `${text}, nor anything after it`);
   }
 
-  private checkDataMessages(): void {
+  private checkDataMessages(history: MqttHistory): void {
     if (this.lockLeak !== undefined) throw this.lockLeak;
-    if (this.privateValue !== undefined) {
-      throw new Violation(RULE, `${this.privateValue} is published although the znode is private`);
+    for (const { path, lastZxid } of this.suspectValues) {
+      if (!history.wasPrivate(path, lastZxid, lastZxid)) continue;
+      throw new Violation(RULE, `${VALUE}${path} is published although the znode is private`);
     }
     const changesByPath = new Map<string, Results['changes'][number][]>();
     for (const change of this.results.changes) {
