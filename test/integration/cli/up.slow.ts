@@ -58,7 +58,7 @@ describe('picket up', () => {
   test('can be closed, because its own broker serves only this machine', async (context) => {
     const plan = await freePlan(1);
     const program = up(plan);
-    context.after(() => program.stop());
+    context.after(() => program.stop('SIGINT'));
     await program.waitFor(/Ctrl-C/, WAIT_MS);
     const close = ['access', 'close', '--yes', '--config', plan.peers[0]?.configFile ?? ''];
     assert.match(await picketOutput(close), /Closed the ensemble/);
