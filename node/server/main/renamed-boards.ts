@@ -14,7 +14,7 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { probePort } from '../ensemble/probe-port.ts';
 import { isLoopback, systemResolver } from '../net/names.ts';
-import type { IdConflict } from '../net/peer/id-conflict.ts';
+import type { IdConflict } from '../net/peer/election-identity.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 
 export interface Diagnosis {

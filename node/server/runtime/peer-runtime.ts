@@ -40,7 +40,7 @@ import type { Store } from '../../storage/replica/store.ts';
 import type { TransientAges } from '../../storage/replica/transient-ages.ts';
 import { formatVotersFile } from '../../storage/replica/voters-file.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
-import type { IdConflict } from '../net/peer/id-conflict.ts';
+import type { IdConflict } from '../net/peer/election-identity.ts';
 import type { LinkStats } from '../net/peer/link-stats.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import { TreeLimit } from '../proposals/tree-limit.ts';

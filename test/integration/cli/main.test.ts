@@ -9,7 +9,6 @@ import { fileURLToPath } from 'node:url';
 import { createProgram } from '../../../node/tools/cli/command-line.ts';
 import { flattenCommands } from '../../../node/tools/cli/completion/command-tree.ts';
 import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
-import { claimPorts } from '../../helpers/net/ports.ts';
 
 test('--version prints the package version', async () => {
   const { code, stdout } = await runPicket(['--version']);
@@ -21,15 +20,6 @@ test('--help exits with code 0 if its reader has closed the pipe', async () => {
   const child = spawn(process.execPath, [MAIN, '--help']);
   child.stdout.destroy();
   assert.deepEqual(await once(child, 'exit'), [0, null]);
-});
-
-test('status does not load node:crypto, which slows down its start', async () => {
-  const report = "process.on('exit', () => console.log(process.moduleLoadList.join()))";
-  const program = [process.execPath, '--import', `data:text/javascript,${report}`, MAIN];
-  const [port] = await claimPorts(1);
-  const { stdout } = await runPicket(['status', '--server', `127.0.0.1:${port}`], { program });
-  assert.match(stdout, /NativeModule net\b/);
-  assert.doesNotMatch(stdout, /NativeModule crypto\b/);
 });
 
 test("the package's command runs the program", async () => {

@@ -20,7 +20,7 @@ import { type Findings, finding } from '../../../core/boards/finding.ts';
 import { Remedy } from '../../../core/boards/remedy.ts';
 import { majorityVerifier } from '../../../core/zab/quorum-verifier.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../../core/zab/voter-list.ts';
-import { explainIdConflict } from '../../net/peer/id-conflict.ts';
+import { explainIdConflict } from '../../net/peer/election-identity.ts';
 import { explainSplitBrain, sideOf } from '../../runtime/data-advice.ts';
 import { isStandalone, reportedDomains, versionOf } from '../reported-members.ts';
 import {

@@ -7,12 +7,12 @@
 
 import { createHash } from 'node:crypto';
 import { encodeProbe } from '../../../common/jute/initial-message.ts';
+import type { Advice } from '../../../core/boards/board-format.ts';
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
 import { unmapIpv4 } from '../java-address.ts';
 import type { Network, Socket } from '../network.ts';
 import { formatAddress, type NetAddress } from '../sockets.ts';
-import { explainIdConflict, type IdConflict } from './id-conflict.ts';
 
 /**
  * What the probe found at the configured address: the sender of the vote (`genuine`), another
@@ -28,6 +28,14 @@ export interface Claim {
   readonly boot: string | undefined;
   /** Its failure is no conflict between members. */
   readonly isStranger?: boolean;
+}
+
+export interface IdConflict {
+  readonly sid: number;
+  readonly configured: string;
+  readonly from: string;
+  /** Whether another server responds at the configured address. */
+  readonly isDuplicate: boolean;
 }
 
 export interface ElectionIdentityOptions {
@@ -143,4 +151,27 @@ export function maskIncarnation(boot: string): string {
 
 export function listProbeResponses(boot: string): string[] {
   return boot.startsWith(MASK_PREFIX) ? [] : [`${boot}\n`, `${maskIncarnation(boot)}\n`];
+}
+
+export function explainIdConflict(conflict: IdConflict): Advice {
+  const { sid, configured, from, isDuplicate } = conflict;
+  if (isDuplicate) {
+    return {
+      reason:
+        `two servers have the id ${sid}: one at ${configured}, as in zoo.cfg, and one at ` +
+        `${from}, which is refused`,
+      remedy: 'stop the second one, or give it a unique myid and an empty dataDir',
+    };
+  }
+  const rename = /\.local:/.test(configured)
+    ? 'run picket doctor to see whether its board was renamed; '
+    : '';
+  return {
+    reason:
+      `a server at ${from} has the id ${sid}, but server ${sid} does not respond at ` +
+      `${configured}, so it cannot lead`,
+    remedy:
+      `${rename}if it is a clone, stop it or change its myid; otherwise correct server.${sid} ` +
+      'in zoo.cfg, or check the firewall',
+  };
 }

@@ -38,9 +38,13 @@ import { configureSocket, formatAddress, formatRemote, type NetAddress } from '.
 import { systemNetwork } from '../system-network.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
-import { ElectionIdentity, encodeProbeResponse, maskIncarnation } from './election-identity.ts';
+import {
+  ElectionIdentity,
+  encodeProbeResponse,
+  type IdConflict,
+  maskIncarnation,
+} from './election-identity.ts';
 import { ElectionLink, type ElectionLinkHandlers } from './election-link.ts';
-import type { IdConflict } from './id-conflict.ts';
 import { Refusal } from './security/refusals.ts';
 
 export interface ElectionHandlers {

@@ -6,9 +6,9 @@ import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { isLoopback } from '../../../server/net/names.ts';
 import { ExitCode } from '../../../server/runtime/exit-codes.ts';
 import { CommandError } from '../../management/command/command-error.ts';
+import { isSuperLogin } from '../../management/connection/board-access.ts';
 import { readLoginFile } from '../../management/connection/client-logins.ts';
 import type { ConnectionOptions } from '../../management/connection/connection-options.ts';
-import { isSuperLogin } from '../../management/connection/super-login.ts';
 import { resolveClientTls } from '../../management/connection/target.ts';
 import {
   type BackupSink,

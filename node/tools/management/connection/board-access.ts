@@ -1,7 +1,9 @@
 /** Reads the ports and credentials with which a command connects to the server on its own board. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { HostPort } from '../../../client/session/connect-string.ts';
+import type { UserPassword } from '../../../client/session/login.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { readSasl, type SaslConfig } from '../../../common/config/keys/sasl-keys.ts';
 import { readTls, type TlsConfig } from '../../../common/config/keys/tls-keys.ts';
@@ -9,10 +11,11 @@ import type { PeerConfig } from '../../../common/config/peer-config.ts';
 import { Findings, Settings } from '../../../common/config/settings.ts';
 import { readTextFile, TextFileError } from '../../../common/config/text-file.ts';
 import { attempt } from '../../../common/formats/optional-files.ts';
+import { computeAuthDigest } from '../../../server/sessions/authentication.ts';
 import { accessErrorCode } from '../../../storage/log/denied-access.ts';
 import { RESERVE_SOCKET } from '../../../storage/log/layout.ts';
 import { CommandError } from '../command/command-error.ts';
-import { isReadable, secretFileOf } from './client-logins.ts';
+import { isReadable, readSuperLogin, secretFileOf } from './client-logins.ts';
 
 export interface BoardAccess {
   readonly file: string;
@@ -81,12 +84,23 @@ export function isBoardOwner(file: string): boolean {
   return hasReserve(settings.text('dataDir') ?? '') || secrets.some(isReadable);
 }
 
+/** Whether this board knows `login` as the super user's, from any file. */
+export function isSuperLogin(file: string, login: UserPassword): boolean {
+  const matchesDigest = attempt(() => {
+    const settings = readSettings(file);
+    const algorithm = settings.text('DigestAuthenticationProvider.digestAlg') ?? 'sha1';
+    const digest = computeAuthDigest(`${login.user}:${login.password}`, algorithm);
+    return digest === settings.text('DigestAuthenticationProvider.superDigest');
+  });
+  return matchesDigest || isDeepStrictEqual(login, readSuperLogin(file));
+}
+
 /** Whether the socket in the data directory exists, and this user may open it. */
 export function hasReserve(dataDir: string): boolean {
   return !accessErrorCode(path.join(dataDir, RESERVE_SOCKET), fs.constants.W_OK);
 }
 
-export function readSettings(file: string): Settings {
+function readSettings(file: string): Settings {
   try {
     return new Settings(file, readTextFile(file), new Findings());
   } catch (error) {

@@ -26,6 +26,7 @@ import {
   type BoardAccess,
   findSecureBoard,
   isBoardOwner,
+  isSuperLogin,
   readBoardAccess,
 } from './board-access.ts';
 import { isReadable, readJaasLogin, readLoginFile, readSuperLogin } from './client-logins.ts';
@@ -105,7 +106,7 @@ export async function resolveTarget(
   const target = { server, hosts, dial, isSecure, logins };
   // The super login is protected also if an option names it.
   const isRoot = given.digest
-    ? (await import('./super-login.ts')).isSuperLogin(ownFile, given.digest)
+    ? isSuperLogin(ownFile, given.digest)
     : !given.hasSaslOption && (isOwner || (isManaging && board !== undefined));
   if (!isRoot || !context.opensSession || hasOwnStores) return target;
   const password = given.digest ?? readSuperLogin(ownFile, warn);
