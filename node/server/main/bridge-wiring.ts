@@ -61,7 +61,7 @@ export function wireBridge(
         else bridge.stopLeading();
         assignBridgeId(runtime().leaderService);
       },
-      onChange: (...change) => bridge.observe(numbering.change(...change)),
+      onChange: (kind, node, header) => bridge.observe(numbering.change(kind, node, header)),
       onBoards: (view) => bridge.updateBoards(view, runtime().memberList?.reconfigured?.isMember),
       onTreeReplaced: () => bridge.restart(runtime().replica.tree.lastZxid),
     },

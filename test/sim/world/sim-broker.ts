@@ -148,9 +148,9 @@ export class SimBroker {
         if (role === 'leading') bridge()?.lead(epoch, lastZxid());
         else bridge()?.stopLeading();
       },
-      onChange: (...change) => {
+      onChange: (kind, node, header) => {
         this.lastActiveMs = this.time.nowMs;
-        bridge()?.observe(numbering.change(...change));
+        bridge()?.observe(numbering.change(kind, node, header));
       },
       onTreeReplaced: () => bridge()?.restart(lastZxid()),
     };
