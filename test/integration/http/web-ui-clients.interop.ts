@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { type Client, connect } from '../../../node/client/library/index.ts';
-import { twinOf } from '../../../node/core/locks/twins.ts';
 import type { EventsResponse, Session } from '../../../node/server/admin/web-ui/api-types.ts';
 import { computeAuthDigest } from '../../../node/server/sessions/authentication.ts';
 import { awaitAdminPort, withLogin } from '../../helpers/admin/admin-port.ts';
@@ -76,7 +75,7 @@ interopTest('clients, locks and events in the web UI', ['chromium'], async (t) =
     }
     assert.doesNotMatch(JSON.stringify(await anonymous.get('locks')), /secret|address/);
     assert.equal((await anonymous.get('lock?path=/private')).status, 403);
-    assert.equal((await ana.get(`session?id=${first.session}`)).paths.length, 4);
+    assert.equal((await ana.get(`session?id=${first.session}`)).paths.length, 2);
     const id = { scheme: 'digest', id: computeAuthDigest('eve:own', 'sha1') };
     await owner.create('/eve', '', { acl: [{ perms: 31, id }] });
     const eve = new WebUiClient(port, withLogin('eve:own'));
@@ -84,7 +83,7 @@ interopTest('clients, locks and events in the web UI', ['chromium'], async (t) =
     await holder.create(unreadable, '', { ephemeral: true, parents: true });
     await owner.setAcl(unreadable, ONLY_ANA);
     const detail = await eve.get(`session?id=${first.session}`);
-    assert.deepEqual([detail.ephemerals, detail.paths], [5, [first.path, twinOf(first.path)]]);
+    assert.deepEqual([detail.ephemerals, detail.paths], [3, [first.path]]);
     assert.doesNotMatch(JSON.stringify(detail), /secret|listable/);
     await holder.delete(unreadable);
     for (const call of ['session?id=12', 'sessions?offset=-1', `locks?text=${'x'.repeat(201)}`]) {
