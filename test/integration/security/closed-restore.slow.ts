@@ -3,8 +3,9 @@ import fs from 'node:fs';
 import { after, test } from 'node:test';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
-import { awaitStatus, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { awaitStatus, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, Program } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 after(killAll);
 
@@ -55,4 +56,48 @@ test('a managed restore keeps all boards closed, and another is refused', async 
   await a.refuses(byHand, ExitCode.invalidInvocation, /would open/);
   a.set('picket.access=closed');
   await a.succeeds(byHand);
+});
+
+test('a new card is closed by an open backup, unless its zoo.cfg says otherwise', async () => {
+  const board = await SetupBoard.create();
+  board.initOptions.push('--open');
+  await (await board.invite('init')).program.stop('SIGINT');
+  await board.write('/kept');
+  const backup = `${tempDir()}/open.backup`;
+  await board.succeeds(`backup ${backup} --allow-same-disk`);
+  await board.succeeds('access close --yes');
+  const saved = board.read();
+  const restore = `restore ${backup} --yes --clients-stopped`;
+  const loseCard = async (...lines: string[]) => {
+    await board.server?.stop();
+    fs.rmSync(board.path('data'), { recursive: true });
+    fs.writeFileSync(board.file, saved);
+    board.set(...lines);
+  };
+  const startsAs = async (mode: RegExp) => {
+    await board.restart();
+    await board.assertHas('/kept');
+    await board.succeeds('access', mode);
+  };
+
+  await loseCard();
+  await board.refuses(`${restore} --sid 1`, 2, /would open.*=closed or =open/s);
+  await board.succeeds(`${restore} --forget-members`, /no record.* access open/s);
+  await board.succeeds(restore, /stays closed/);
+  await startsAs(/^Closed/);
+  await board.succeeds('access open', /Opened/);
+  await board.server?.stop();
+  await board.succeeds(restore);
+  await startsAs(/^Open/);
+
+  await loseCard('picket.access=open');
+  await board.succeeds(`${restore} --sid 1`);
+  await startsAs(/^Open/);
+
+  await board.server?.stop();
+  board.flash('picket.access=new');
+  await board.succeeds(restore, /no record/);
+  board.flash();
+  await board.succeeds(restore);
+  await startsAs(/^Open/);
 });

@@ -38,7 +38,6 @@ import { makeDirectory } from '../../../storage/log/data-dir.ts';
 import { StorageError } from '../../../storage/log/errors.ts';
 import { MY_ID_FILE_NAME } from '../../../storage/log/layout.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
-import { readRecoveryFile } from '../../../storage/log/recovery-file.ts';
 import { replaceFileSync } from '../../../storage/log/replace-file.ts';
 import { isFile } from '../../../storage/offline/config-directories.ts';
 import { readFormerData } from '../../../storage/offline/former-data.ts';
@@ -72,6 +71,7 @@ import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
 import { type ManagedOptions, ManagedRestore } from './managed-restore.ts';
 import { checkDirectories, checkTarget, replaceData } from './restore-target.ts';
+import { planClosing, recordClosing } from './restored-access.ts';
 import { closeTree, endSessions, longestSessionMs, planRestoredState } from './restored-state.ts';
 
 export interface RestoreOptions extends ManagedOptions {
@@ -132,10 +132,15 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
     if (await wouldServeAlone(config, options))
       await refuseMemberAddress(config, [...members, ...(edit?.former ?? [])], backup.ensembleId);
     const { manageServices } = options;
-    const closes = verified.isOpen && mustClose(config, backup, options);
+    // At zxid 0, the other boards have nothing to copy.
+    const isCopied = manageServices === true && backup.zxid > 0;
+    const closing = verified.isOpen ? planClosing(config, isCopied) : null;
+    if (closing !== null) print(closing);
     const load = async (): Promise<DataTree> => {
       const tree = await loadTree(source, config, progress);
-      if (closes) closeTree(tree);
+      if (closing === null) return tree;
+      closeTree(tree);
+      await recordClosing(config);
       return tree;
     };
     if (manageServices) checkDirectories(config);
@@ -182,21 +187,6 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
     }
     return ExitCode.ok;
   });
-}
-
-/** A backup from before `picket access close` must not open the ensemble again. */
-function mustClose(config: PeerConfig, { zxid }: BackupSummary, options: RestoreOptions): boolean {
-  // The playbook sets this record aside first, because its inventory decides.
-  const { wasClosed } = readRecoveryFile(config.dataDir);
-  if (config.logins.access === 'closed' || !wasClosed) return false;
-  // All boards must get the same tree, so the others must copy this one. At zxid 0, they do not.
-  if (config.mode !== 'standalone' && (!options.manageServices || zxid === 0))
-    throw invocationError(
-      'this backup would open the ensemble, which is closed',
-      "Nothing was changed. First add picket.access=closed to every board's zoo.cfg",
-    );
-  print('The ensemble stays closed, and admits only the users and addresses above.');
-  return true;
 }
 
 /** The lines are deleted, not commented out, so that joining boards get the same ids again. */
