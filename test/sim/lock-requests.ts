@@ -26,6 +26,7 @@ export function lockRequests(prng: Prng): readonly Request[] {
     return { type: OpCode.create2, path: at, data, acl, flags, ttlMs: 0 };
   };
   const parent = parentOf(path);
+  const top = `/${path.split('/')[1]}`;
   switch (prng.below(8)) {
     case 0:
     case 1:
@@ -35,7 +36,7 @@ export function lockRequests(prng: Prng): readonly Request[] {
       return [...creates, create(path, CreateMode.ephemeral)];
     }
     case 3:
-      return [{ type: OpCode.setAcl, path, acl, version: -1 }];
+      return [{ type: OpCode.setAcl, path: prng.pick([path, parent, top]), acl, version: -1 }];
     case 4:
       return [{ type: OpCode.setData, path: prng.pick([path, '/seats']), data, version: -1 }];
     default:

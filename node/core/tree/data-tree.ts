@@ -37,7 +37,7 @@ export interface TreeListener {
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
   dataChanged(path: string, node: Znode, header: TxnHeader): void;
-  aclChanged(path: string, node: Znode, header: TxnHeader): void;
+  aclChanged(path: string, node: Znode, header: TxnHeader, oldAcl: AclList): void;
   /** Before `dataChanged` or `aclChanged`, while `node` still has its old values. */
   replacing?(what: 'data' | 'acl', node: Znode, header: TxnHeader): void;
 }
@@ -432,10 +432,11 @@ export class DataTree {
     const node = this.mustGet(txn.path);
     this.listener?.replacing?.('acl', node, header);
     this.beforeChange(node);
+    const oldAcl = node.acl;
     this.table.setAcl(node.row, txn.acl);
     node.aversion = txn.aversion;
     this.digest.statChanged(node);
-    this.listener?.aclChanged(node.path, node, header);
+    this.listener?.aclChanged(node.path, node, header, oldAcl);
     return node;
   }
 

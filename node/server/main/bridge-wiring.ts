@@ -61,7 +61,7 @@ export function wireBridge(
         else bridge.stopLeading();
         assignBridgeId(runtime().leaderService);
       },
-      onChange: (kind, node, header) => bridge.observe(numbering.change(kind, node, header)),
+      onChange: (...change) => bridge.observe(numbering.change(...change)),
       onBoards: (view) => bridge.updateBoards(view, runtime().memberList?.reconfigured?.isMember),
       onTreeReplaced: () => bridge.restart(runtime().replica.tree.lastZxid),
     },

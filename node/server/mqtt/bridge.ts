@@ -6,8 +6,8 @@
  *
  * A broker failure must never block or crash the server: calls return immediately and buffer a
  * bounded number of changes. The bridge must not publish under another ensemble's topic, nor
- * publish ACL-protected data unless configured to. All changes of a transaction must be observed in
- * the same event-loop iteration.
+ * publish ACL-protected data or names unless configured to. All changes of a transaction must be
+ * observed in the same event-loop iteration.
  */
 
 import { DEFAULT_BASE } from '../../common/config/keys/mqtt-base.ts';
@@ -34,7 +34,7 @@ import type { CatchUpService } from './catch-up/catch-up-service.ts';
 import type { PublishedHistory } from './catch-up/pages.ts';
 import { ChangeRing } from './change-ring.ts';
 import { ClientId } from './client-id.ts';
-import type { CommittedChange, TreeSource } from './committed-change.ts';
+import { type CommittedChange, type TreeSource, withoutHidden } from './committed-change.ts';
 import { DeletedPaths } from './deleted-paths.ts';
 import {
   type Cursor,
@@ -83,7 +83,7 @@ export interface MqttBridgeOptions {
   readonly base?: string | undefined;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
-  /** Also publish the data of znodes that `world:anyone` may not read. */
+  /** Also publish the data and the names that `world:anyone` may not read. */
   readonly publishesAll?: boolean;
   /** picket.mqtt.include and picket.mqtt.exclude. */
   readonly selection?: Pick<MqttConfig, 'include' | 'exclude'> | undefined;
@@ -182,14 +182,14 @@ export class MqttBridge {
     this.base = base;
     this.sid = sid;
     this.log = log;
-    this.source = options.source;
+    this.appliesAcls = options.publishesAll !== true;
+    this.source = this.appliesAcls ? withoutHidden(options.source) : options.source;
     this.limits = { ...BRIDGE_LIMITS, ...ringLimits(options.replayBytesMax), ...options.limits };
-    this.filter = new PathFilter(options.selection);
+    this.filter = new PathFilter(options.selection, this.appliesAcls);
     this.publishesValues = options.publishesValues === true;
     const isFiltered = this.filter.fingerprint !== undefined;
     this.ring = new ChangeRing(this.limits.ringCountMax, this.limits.ringBytesMax, isFiltered);
     this.stateTopic = peerStateTopic(base, sid);
-    this.appliesAcls = options.publishesAll !== true;
     this.health = new BridgeHealth(this.ring, this.clock, this.limits, this.appliesAcls);
     this.floodFilter = new FloodFilter(this.clock, (...held) => this.onMessage(...held, false));
     const events: LinkEvents = {
@@ -284,13 +284,9 @@ export class MqttBridge {
   observe(change: CommittedChange): void {
     if (change.path === BRIDGE_ID_PATH) this.clock.afterIteration(() => this.recheckBridgeId());
     this.requests?.observe(change);
-    this.publisher?.locks?.onChange(change.path);
-    if (!this.filter.isSelected(change.path)) return;
     if (change.kind === 'acl' && !this.appliesAcls) return;
-    this.health.beforeChange();
-    if (change.kind === 'deleted') this.deleted.add(change.path);
-    this.ring.push(this.trimForRing(change));
-    this.publisher?.onCommitted(change.zxid, change.path);
+    this.record(change);
+    if (change.children !== undefined) for (const child of change.children()) this.record(child);
   }
 
   /** Call when the tree jumps to `zxid` without observed changes: after recovery or a snapshot. */
@@ -560,8 +556,21 @@ export class MqttBridge {
     await Promise.all([this.requests?.stopListening(), catchUp?.stop()]);
   }
 
+  private record(change: CommittedChange): void {
+    this.publisher?.locks?.onChange(change.path);
+    if (!this.filter.isSelected(change.path)) return;
+    const isHidden = this.appliesAcls && change.isHidden;
+    if (change.changesVisibility) this.publisher?.locks?.onVisibilityChange(change.path);
+    else if (isHidden) return;
+    this.health.beforeChange();
+    if (change.kind === 'deleted' || isHidden) this.deleted.add(change.path);
+    this.ring.push(this.trimForRing(change));
+    this.publisher?.onCommitted(change.zxid, change.path);
+  }
+
   /** Copies the data, which belongs to the tree, unless it will not be published. */
   private trimForRing(change: CommittedChange): CommittedChange {
+    if (this.appliesAcls && change.isHidden) return { ...change, data: null, stat: null };
     const { data } = change;
     if (data === null) return change;
     const isOmitted =

@@ -39,6 +39,7 @@ export class ChangeRing {
   private coveredZxid: Zxid | undefined;
   private last: Zxid | undefined;
   private aclZxid: Zxid = 0;
+  private visibilityZxid: Zxid = 0;
   /** The last evicted event, or a later position: no event lies between it and the oldest entry. */
   private lastDropped = endOf(0);
 
@@ -92,6 +93,14 @@ export class ChangeRing {
   }
 
   /**
+   * The last change that hid or revealed a znode. A reset counts its last event as one, because a
+   * znode that was hidden and then deleted leaves no other trace in the tree.
+   */
+  get lastVisibilityZxid(): Zxid {
+    return this.visibilityZxid;
+  }
+
+  /**
    * Clears the ring, because the tree reached `zxid` without its changes being pushed. No
    * transaction after `lastEventZxid` had an event.
    */
@@ -102,6 +111,7 @@ export class ChangeRing {
     this.coveredZxid = zxid;
     this.last = zxid;
     this.aclZxid = zxid;
+    this.visibilityZxid = this.lastDropped.zxid;
   }
 
   /**
@@ -110,6 +120,7 @@ export class ChangeRing {
    */
   push(change: CommittedChange): void {
     if (change.kind === 'acl') this.aclZxid = change.zxid;
+    if (change.changesVisibility) this.visibilityZxid = change.zxid;
     if (this.coveredZxid === undefined) this.reset(change.zxid - 1);
     else if (change.zxid <= this.coveredZxid) {
       if (change.zxid === this.last) this.moveToOverflow(change, true);
@@ -212,7 +223,7 @@ export class ChangeRing {
   lastEventUpTo(zxid: Zxid): ChainPosition | undefined {
     if (zxid < this.lastDropped.zxid) return undefined;
     let seq = this.seqAfter(zxid) - 1;
-    while (this.at(seq)?.kind === 'acl') seq -= 1;
+    while (this.has(seq) && this.slots.kindAt(seq) === 'acl') seq -= 1;
     const found = this.at(seq);
     if (found === undefined) return this.lastDropped;
     this.orderTransaction(this.seqAfter(found.zxid - 1));
@@ -264,6 +275,7 @@ export class ChangeRing {
     if (zxid === undefined) return;
     // More changes of the newest transaction may still arrive, so all of it counts as dropped.
     const isDropped = zxid === this.last;
+    const hasEvents = this.slots.kindAt(this.firstSeq) !== 'acl';
     this.orderTransaction(this.firstSeq);
     while (this.zxidAt(this.firstSeq) === zxid) {
       const change = this.slots.get(this.firstSeq);
@@ -271,7 +283,7 @@ export class ChangeRing {
       this.dropFirst(change);
     }
     this.coveredZxid = zxid;
-    if (isDropped) this.lastDropped = endOf(zxid);
+    if (isDropped && hasEvents) this.lastDropped = endOf(zxid);
   }
 
   private moveToOverflow(change: CommittedChange, isDropped: boolean): void {

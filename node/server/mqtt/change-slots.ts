@@ -10,7 +10,7 @@ import type { CommittedChange } from './committed-change.ts';
 
 /** Pages come and go with their changes, so that a few large changes leave no unused slots. */
 const PAGE_SLOTS = 128;
-const SLOT_BYTES = 108;
+const SLOT_BYTES = 109;
 /** Offsets within a slot: 64-bit floats, then 32-bit integers and pairs of them, then bytes. */
 const At = {
   zxid: 0,
@@ -34,6 +34,7 @@ const At = {
   hasStat: 105,
   isPrivate: 106,
   isOwnEphemeral: 107,
+  changesVisibility: 108,
 } as const;
 const KINDS = ['created', 'changed', 'deleted', 'acl'] as const;
 
@@ -66,6 +67,7 @@ export class ChangeSlots {
     fields.setUint8(start + At.hasStat, stat === null ? 0 : 1);
     fields.setUint8(start + At.isPrivate, change.isPrivate ? 1 : 0);
     fields.setUint8(start + At.isOwnEphemeral, change.isOwnEphemeral ? 1 : 0);
+    fields.setUint8(start + At.changesVisibility, change.changesVisibility ? 1 : 0);
     if (stat !== null) writeStat(fields, start, stat);
   }
 
@@ -88,6 +90,7 @@ export class ChangeSlots {
       session: readSession(fields, start + At.session),
       isPrivate: fields.getUint8(start + At.isPrivate) === 1,
       isOwnEphemeral: fields.getUint8(start + At.isOwnEphemeral) === 1,
+      changesVisibility: fields.getUint8(start + At.changesVisibility) === 1,
     };
   }
 

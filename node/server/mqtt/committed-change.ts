@@ -13,7 +13,7 @@ export interface CommittedChange {
   readonly path: string;
   /** The data after the change; null when deleted, and when the znode's data is null. */
   readonly data: Uint8Array | null;
-  /** The Stat after the change; null when deleted. */
+  /** The Stat after the change; null when deleted. The ring also has null for a hidden znode. */
   readonly stat: Stat | null;
   /** The leader's timestamp from the transaction header, in Unix milliseconds. */
   readonly timeMs: number;
@@ -23,6 +23,12 @@ export interface CommittedChange {
   readonly isPrivate?: boolean;
   /** The znode is an ephemeral of `session`. */
   readonly isOwnEphemeral?: boolean;
+  /** After the change, `world:anyone` may read neither the znode nor its parent. */
+  readonly isHidden?: boolean;
+  /** This `acl` change has hidden or revealed the znode. */
+  readonly changesVisibility?: boolean;
+  /** An `acl` change for each child that this one hides or reveals. Call it at once. */
+  readonly children?: (() => Iterable<CommittedChange>) | undefined;
 }
 
 export interface ZnodeState {
@@ -42,6 +48,8 @@ export interface TreeSource {
   nodes(): Iterable<ZnodeState>;
   get(path: string): ZnodeState | undefined;
   has(path: string): boolean;
+  /** Whether the znode exists, and `world:anyone` may read neither it nor its parent. */
+  isHidden?(path: string): boolean;
   /** An upper bound on the number of published znodes. */
   count(): number;
   /** The last change to the data or children of a znode that `filter` selects, or its ancestors. */
@@ -50,4 +58,17 @@ export interface TreeSource {
   bridgeId(): string | undefined;
   /** The first epoch after the restore that created this ensemble, if one did. */
   restoredEpoch?(): number | undefined;
+}
+
+/** Only `nodes` still has the hidden znodes, so that a walk can pause between them. */
+export function withoutHidden(source: TreeSource): TreeSource {
+  return {
+    nodes: () => source.nodes(),
+    get: (path) => (source.isHidden?.(path) ? undefined : source.get(path)),
+    has: (path) => source.has(path) && !source.isHidden?.(path),
+    count: () => source.count(),
+    lastChangeZxid: (filter) => source.lastChangeZxid(filter),
+    bridgeId: () => source.bridgeId(),
+    restoredEpoch: () => source.restoredEpoch?.(),
+  };
 }

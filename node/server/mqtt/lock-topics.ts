@@ -126,6 +126,11 @@ export class LockTopics {
     for (const path of this.affectedBy(znodePath)) this.markChanged(path);
   }
 
+  /** The znode may be a lock itself, whose contenders have not changed. */
+  onVisibilityChange(path: string): void {
+    if (this.tree().get(path)?.numChildren) this.markChanged(path);
+  }
+
   /** The next message, which must be sent at once; undefined if there is none for now. */
   take(): PublishItem | undefined {
     while (this.sliceUnits < UNITS_PER_SLICE) {
@@ -200,18 +205,19 @@ export class LockTopics {
   }
 
   private *report(path: string): Steps {
-    const { base, filter } = this.options;
+    const { base, source, filter } = this.options;
+    const isShown = (it: string): boolean => filter.isSelected(it) && source.has(it);
     yield UNITS_PER_LOCK;
     const lock = yield* new LockReader({
       tree: this.tree(),
       canRead: () => true,
-      isShown: filter.fingerprint === undefined ? undefined : (it) => filter.isSelected(it),
+      isShown: filter.fingerprint === undefined ? undefined : isShown,
       contendersMax: HOLDERS_MAX,
       unitsPerName: 1,
     }).read(path);
     // A long queue seems empty if its first contenders left during the read.
     if (lock === null && this.changed.has(path)) return;
-    if (lock?.path !== path || lock.count === 0 || !filter.isSelected(path)) {
+    if (lock?.path !== path || lock.count === 0 || !isShown(path)) {
       if (this.published.delete(path)) yield clearLock(base, path);
       return;
     }

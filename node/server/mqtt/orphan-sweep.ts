@@ -1,5 +1,5 @@
 /**
- * Clears orphans: the retained messages of znodes that were deleted or are no longer selected. A
+ * Clears orphans: the retained messages of znodes that were deleted, hidden or deselected. A
  * broker retains a message until it is cleared, and a deletion can happen while no server can
  * publish it. The sweep lists the retained messages, compares them with the tree, and yields the
  * paths to clear. Picket's state payloads contain the znode's path, so a message without it belongs

@@ -10,20 +10,26 @@ const INTERNAL_SUBTREES = ['/zookeeper'];
 export class PathFilter {
   readonly included: readonly string[];
   readonly excluded: readonly string[];
-  /** Identifies the selection without naming what it excludes. Undefined for the whole tree. */
+  /** Selected znodes are still left out while they are hidden: see `CommittedChange.isHidden`. */
+  readonly appliesAcls: boolean;
+  /** Identifies the selection without naming what it excludes. Undefined if it omits nothing. */
   readonly fingerprint: string | undefined;
   /** The excluded and the internal subtrees. */
   readonly hidden: readonly string[];
 
-  constructor({ include = ['/'], exclude = [] }: Pick<MqttConfig, 'include' | 'exclude'> = {}) {
+  constructor(
+    { include = ['/'], exclude = [] }: Pick<MqttConfig, 'include' | 'exclude'> = {},
+    appliesAcls = false,
+  ) {
+    this.appliesAcls = appliesAcls;
     // Normalized, so that another spelling of the same selection does not cause a resync.
     this.included = outermost(include.filter((root) => !isInAny(root, exclude)));
     this.excluded = outermost(
       exclude.filter((root) => isInAny(root, this.included) && !isInAny(root, INTERNAL_SUBTREES)),
     );
     this.hidden = [...INTERNAL_SUBTREES, ...this.excluded];
-    const text = JSON.stringify([this.included, this.excluded]);
-    const isWholeTree = this.included[0] === '/' && this.excluded.length === 0;
+    const text = JSON.stringify([this.included, this.excluded, ...(appliesAcls ? ['acl'] : [])]);
+    const isWholeTree = this.included[0] === '/' && this.excluded.length === 0 && !appliesAcls;
     this.fingerprint = isWholeTree
       ? undefined
       : createHash('sha256').update(text).digest('hex').slice(0, 16);

@@ -5,7 +5,7 @@
 
 import type { Ids } from '../../core/request/requests.ts';
 import { checkAcl } from '../../core/tree/acl/access.ts';
-import { Perms } from '../../core/tree/acl/acl.ts';
+import { type AclList, Perms } from '../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { parentOf } from '../../core/tree/path.ts';
 import { SPECIAL_PATHS } from '../../core/tree/special-znodes.ts';
@@ -26,10 +26,12 @@ export class ChangeNumbering {
   private index = 0;
 
   /** The change's data is valid only until the tree changes again. */
-  change(kind: ChangeKind, node: Znode, header: TxnHeader): CommittedChange {
+  change(kind: ChangeKind, node: Znode, header: TxnHeader, oldAcl?: AclList): CommittedChange {
     this.index = header.zxid === this.zxid ? this.index + 1 : 0;
     this.zxid = header.zxid;
     const isDeleted = kind === 'deleted';
+    const isNowPrivate = isPrivate(node);
+    const hasFlipped = oldAcl !== undefined && isUnreadable(oldAcl) !== isNowPrivate;
     return {
       zxid: header.zxid,
       index: this.index,
@@ -39,9 +41,18 @@ export class ChangeNumbering {
       stat: isDeleted ? null : statOf(node),
       timeMs: header.timeMs,
       session: header.session,
-      isPrivate: isPrivate(node),
+      isPrivate: isNowPrivate,
       isOwnEphemeral: node.isEphemeral && node.ephemeralOwner.equals(header.session),
+      isHidden: isNowPrivate && hasPrivateParent(node),
+      changesVisibility: hasFlipped && hasPrivateParent(node),
+      children: hasFlipped ? () => this.privateChildren(node, header) : undefined,
     };
+  }
+
+  private *privateChildren(parent: Znode, header: TxnHeader): Generator<CommittedChange> {
+    for (const child of parent.children()) {
+      if (isPrivate(child)) yield { ...this.change('acl', child, header), changesVisibility: true };
+    }
   }
 }
 
@@ -56,6 +67,10 @@ export function treeSource(tree: () => DataTree): TreeSource {
       return node && stateOf(node);
     },
     has: (path) => tree().get(path) !== undefined,
+    isHidden: (path) => {
+      const node = tree().get(path);
+      return node !== undefined && isHidden(node);
+    },
     // `nodeCount` counts the root twice and includes the unpublished /zookeeper znodes.
     count: () => tree().nodeCount - SPECIAL_PATHS.length,
     lastChangeZxid: (filter) => lastChangeZxid(tree(), filter),
@@ -73,13 +88,14 @@ export function assignBridgeId(leader: LeaderService | null): void {
 }
 
 /** Blocks the event loop, so for speed it visits only selected znodes and builds no paths. */
-function lastChangeZxid(tree: DataTree, { included, hidden }: PathFilter): Zxid {
+function lastChangeZxid(tree: DataTree, { included, hidden, appliesAcls }: PathFilter): Zxid {
   const hiddenRows = new Set(hidden.map((path) => tree.get(path)?.row));
   const parents: Znode[] = [];
   let last = 0;
   const visit = (node: Znode | undefined, isSelected: boolean): void => {
     if (node === undefined || hiddenRows.has(node.row)) return;
-    last = Math.max(last, node.mzxid, node.pzxid);
+    last = Math.max(last, node.pzxid);
+    if (node.mzxid > last && !(appliesAcls && wasAlwaysHidden(node))) last = node.mzxid;
     if (isSelected && node.numChildren > 0) parents.push(node);
   };
   for (const root of included) {
@@ -99,5 +115,22 @@ export function stateOf(node: Znode): ZnodeState {
 }
 
 export function isPrivate(node: Znode): boolean {
-  return !checkAcl(node.acl, Perms.read, ANYONE);
+  return isUnreadable(node.acl);
+}
+
+/** A client without any identity can neither read the znode nor list its name. */
+export function isHidden(node: Znode): boolean {
+  return isPrivate(node) && hasPrivateParent(node);
+}
+
+function wasAlwaysHidden(node: Znode): boolean {
+  return isHidden(node) && node.aversion === 0 && node.parent.aversion === 0;
+}
+
+function hasPrivateParent(node: Znode): boolean {
+  return node.row !== 0 && isPrivate(node.parent);
+}
+
+function isUnreadable(acl: AclList): boolean {
+  return !checkAcl(acl, Perms.read, ANYONE);
 }

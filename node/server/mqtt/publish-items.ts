@@ -36,6 +36,7 @@ const SKIPS_MAX = 256;
 const STREAM_RUN_MAX = 15;
 /** It gives that up while unpublished changes take this share of the ring, to avoid an overflow. */
 const BACKLOG_SHARE_MAX = 3 / 4;
+const EMPTY_MARKER: PublishItem = { topic: '', payload: '', isRetained: false };
 
 export interface PublishItem {
   /** Empty for a marker, which is not published and only carries `completes`. */
@@ -228,7 +229,7 @@ export class PublishItems {
   }
 
   private takeFromWalk(): PublishItem | undefined {
-    const { ring, filter } = this.options;
+    const { ring, source, filter } = this.options;
     if (this.walk === undefined) return undefined;
     this.streamRun = 0;
     // Once the stream has caught up, the new walk is likely to be the last.
@@ -247,6 +248,7 @@ export class PublishItems {
       const { path } = node;
       // The stream publishes new znodes, which may be created faster than the walk could follow.
       if (!filter.isSelected(path) || node.stat.czxid > this.walkCoversTo) continue;
+      if (node.isPrivate && !source.has(path)) continue;
       return this.buildRetainedItems(node, { path, zxid: (ring.lastZxid ?? 0) + 1, index: 0 });
     }
     return undefined;
@@ -264,13 +266,14 @@ export class PublishItems {
     }
     this.isStateTaken = false;
     this.next += 1;
-    if (change.kind === 'acl') return { ...createMarker(change.zxid), chain: this.chain };
-    return this.buildEventItem(change, ring.zxidAt(this.next) !== change.zxid);
+    const isLast = ring.zxidAt(this.next) !== change.zxid;
+    if (change.kind !== 'acl') return this.buildEventItem(change, isLast);
+    return isLast ? { ...createMarker(change.zxid), chain: this.chain } : EMPTY_MARKER;
   }
 
-  /** Whether the tree walk publishes this change's state. It does not for a deleted znode. */
-  private isCoveredByWalk({ zxid, kind, path }: CommittedChange): boolean {
-    return zxid <= this.walkCoversTo && (kind !== 'deleted' || this.options.source.has(path));
+  /** Whether the tree walk publishes this change's state. It skips deleted and hidden znodes. */
+  private isCoveredByWalk({ zxid, stat, path }: CommittedChange): boolean {
+    return zxid <= this.walkCoversTo && (stat !== null || this.options.source.has(path));
   }
 
   private buildStateItem(change: CommittedChange): PublishItem {
@@ -342,5 +345,5 @@ function createClearing(topic: string): PublishItem {
 }
 
 function createMarker(completes: Zxid): PublishItem {
-  return { topic: '', payload: '', isRetained: false, completes };
+  return { ...EMPTY_MARKER, completes };
 }

@@ -509,9 +509,10 @@ export class RetainedCheck {
     };
   }
 
-  /** Yields undefined for a znode outside the filter. */
+  /** Yields undefined for a znode that is not published. */
   private *treePaths(): Generator<string | undefined> {
     const { source, filter } = this.options;
-    for (const { path } of source.nodes()) yield filter.isSelected(path) ? path : undefined;
+    for (const { path } of source.nodes())
+      yield filter.isSelected(path) && source.has(path) ? path : undefined;
   }
 }

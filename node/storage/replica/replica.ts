@@ -11,6 +11,7 @@ import { decodeTxn } from '../../common/jute/txns.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { LIMITS } from '../../core/limits.ts';
 import { isAccessPath } from '../../core/tree/access-znodes.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
 import type { DataTree, TreeListener } from '../../core/tree/data-tree.ts';
 import { DigestLog } from '../../core/tree/digest/digest-log.ts';
 import type { Znode } from '../../core/tree/table/znode.ts';
@@ -24,7 +25,12 @@ import { setCurrentPayload } from '../log/journal/payload-crc.ts';
 export type ChangeKind = 'created' | 'changed' | 'deleted' | 'acl';
 
 /** Called for every committed data or ACL change, on every server, in zxid order. */
-export type ChangeListener = (kind: ChangeKind, node: Znode, header: TxnHeader) => void;
+export type ChangeListener = (
+  kind: ChangeKind,
+  node: Znode,
+  header: TxnHeader,
+  oldAcl?: AclList,
+) => void;
 
 /** Called for every committed change while the znode still has its old values. */
 export interface ChangeRecorder {
@@ -124,9 +130,9 @@ export class Replica implements TreeListener {
     for (const recorder of this.recorders) recorder.record(kind, node, header);
   }
 
-  aclChanged(_path: string, node: Znode, header: TxnHeader): void {
+  aclChanged(_path: string, node: Znode, header: TxnHeader, oldAcl: AclList): void {
     this.watchTable.aclChanged();
-    this.onChange?.('acl', node, header);
+    this.onChange?.('acl', node, header, oldAcl);
   }
 
   private newWatchTable(): WatchTable {

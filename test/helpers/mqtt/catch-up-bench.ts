@@ -60,7 +60,7 @@ export class CatchUpBench {
       created: (_path, node, header) => observe('created', node, header),
       deleted: (_path, node, header) => observe('deleted', node, header),
       dataChanged: (_path, node, header) => observe('changed', node, header),
-      aclChanged: (_path, node, header) => observe('acl', node, header),
+      aclChanged: (_path, ...change) => observe('acl', ...change),
     };
     bridge.restart(0);
     bridge.start();

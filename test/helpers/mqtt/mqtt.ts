@@ -160,6 +160,7 @@ export interface ReceivedEvent {
   readonly index?: number;
   readonly stream?: string;
   readonly previous?: { readonly zxid: string; readonly index: number } | null;
+  readonly since?: string;
   readonly data?: string | null;
   readonly reason?: string;
 }

@@ -35,7 +35,8 @@ describe('MQTT bridge and ACLs', () => {
     await client.create('/OWNER/child', 'open');
     await awaitRetained(url, 'picket/state/OWNER/child', /"data":"open"/);
     await client.setAcl('/OWNER/child', OWNER);
-    await awaitRetained(url, 'picket/state/OWNER/child', OMITTED);
+    await awaitRetained(url, 'picket/state/OWNER/child', /^$/);
+    await client.create('/OWNER/secret', '', { acl: OWNER });
     await client.setAcl('/OWNER/child', OPEN_ACL_UNSAFE);
     await awaitRetained(url, 'picket/state/OWNER/child', /"data":"open"/);
     await client.delete('/OWNER/child');

@@ -266,9 +266,9 @@ describe('catch-up requests at Mosquitto', { skip }, () => {
     await assertNext('acl', null);
     client.detach();
     (await server.start(url, KEY, 'picket.mqtt.publish=all')).detach();
-    await assertNext('acl', '1234');
+    await assertNext('otherStream', '1234');
     await server.start(url, KEY);
-    await assertNext('acl', null);
+    await assertNext('otherStream', null);
   });
 
   test('pass a broker that discards large messages, with a lower pageBytes', async () => {

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { createRequest } from '../../../node/client/session/create-request.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { ANYONE, Perms } from '../../../node/core/tree/acl/acl.ts';
+import { ANYONE, OPEN_ACL_UNSAFE, Perms } from '../../../node/core/tree/acl/acl.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { killAll, startAll } from '../../helpers/commands/recover-command.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
@@ -152,6 +152,18 @@ interopTest('the Python mirror outlasts faults', ['mosquitto', 'paho'], async (t
   await t.test('it drops data that has become private', async () => {
     await client.setAcl('/home/binary', [{ perms: Perms.admin, id: ANYONE }]);
     expected.set('/home/binary', 'None');
+    await awaitMirrors();
+  });
+
+  await t.test("it drops a znode while its parent's ACL hides it", async () => {
+    await client.setAcl('/home', [{ perms: Perms.admin, id: ANYONE }]);
+    const home = expected.get('/home') ?? '';
+    expected.set('/home', 'None');
+    expected.delete('/home/binary');
+    deleted.add('/home/binary');
+    await awaitMirrors();
+    await client.setAcl('/home', OPEN_ACL_UNSAFE);
+    expected.set('/home', home).set('/home/binary', 'None');
     await awaitMirrors();
   });
 

@@ -54,7 +54,7 @@ function testHistoryOf(version: string): void {
     assert.match(output, /snapshots\/history\//);
   });
 
-  test('the bridge resumes at the retained cursor, without a gap or a resync', async () => {
+  test('the bridge publishes every change after the retained cursor', async () => {
     const { url } = await startAedes();
     for (const [topic, payload] of Object.entries(retained)) await retain(url, topic, payload);
     const listener = await listen(url);
@@ -62,11 +62,15 @@ function testHistoryOf(version: string): void {
     await awaitCursor(url, (await client.setData('/app/setting', 'new')).mzxid);
     await listener.until('the event', () => listener.events().at(-1)?.data === 'new');
 
-    const { stream, lastEvent } = JSON.parse(retained['picket/cursor'] ?? '');
-    const [missed, next, ...others] = listener.events();
+    // The release published hidden znodes. Only a new stream makes a mirror drop them.
+    const cursor = JSON.parse(retained['picket/cursor'] ?? '');
+    const [resync, missed, next, ...others] = listener.events();
+    const stream = resync?.stream;
+    assert.notEqual(stream, cursor.stream);
+    assert.deepEqual([resync?.event, resync?.zxid], ['resync', cursor.zxid]);
     assert.deepEqual(
-      [missed?.data, missed?.stream, missed?.previous],
-      ['missed', stream, lastEvent],
+      [missed?.data, missed?.stream, missed?.since],
+      ['missed', stream, cursor.zxid],
     );
     assert.deepEqual([next?.stream, next?.previous?.zxid, others], [stream, missed?.zxid, []]);
     const now = await readRetained(url, 'picket/#');

@@ -6,7 +6,6 @@ import { parentOf } from '../../../node/core/tree/path.ts';
 import { ChangeFeed } from '../../../node/server/mqtt/subscriber/change-feed.ts';
 import type { Change, TreeChange, Znode } from '../../../node/server/mqtt/subscriber/mqtt-api.ts';
 import type { TreeFollower } from '../../../node/server/mqtt/subscriber/tree-follower.ts';
-import { Violation } from '../../../node/tools/lab/checkers/violation.ts';
 import { SimSubscriber, type SubscriberOptions } from '../world/sim-subscriber.ts';
 
 const STEP_MS = 50;
@@ -17,6 +16,8 @@ export class SlowConsumer {
   readonly znodes = new Map<string, Znode>();
   /** The events, without the differences. */
   readonly events: Change[] = [];
+  /** The changes that did not fit the map, each with the children that it had for the path. */
+  readonly misfits: { change: TreeChange; children: string[] }[] = [];
   /** The number of reloads that can have caused a gap in `events`. */
   reloads = 0;
   /** The source of the changes. It is replaced when the consumer falls behind. */
@@ -70,13 +71,13 @@ export class SlowConsumer {
   private apply(change: TreeChange): void {
     const { znodes } = this;
     const { event, path } = change;
-    const isParent = (): boolean =>
-      [...znodes.keys()].some((it) => it !== '/' && parentOf(it) === path);
+    const children = (): string[] =>
+      [...znodes.keys()].filter((it) => it !== '/' && parentOf(it) === path);
     // Another selection can publish the parent of a subtree that was published before.
     const mayBeParent =
       event === 'changed' || (event === 'created' && change.difference === 'otherStream');
-    if (znodes.has(path) === (event === 'created') || (!mayBeParent && isParent()))
-      throw new Violation('subscribed', `${this.name} cannot apply ${JSON.stringify(change)}`);
+    if (znodes.has(path) === (event === 'created') || (!mayBeParent && children().length > 0))
+      this.misfits.push({ change, children: children() });
     if (change.event === 'deleted') znodes.delete(path);
     else znodes.set(path, change);
     if (change.difference === undefined) this.events.push(change);

@@ -7,8 +7,11 @@
  * In the end, it has the data of exactly the public znodes. All of this also holds for a slow
  * consumer of `changes()`.
  *
- * No page has an excluded path or the data of a private znode. An event also lacks its data if the
- * znode was private at any time between the commit and the sender's last transaction.
+ * An ACL that hides or reveals a znode has no event. It causes a reload of the subtrees that have
+ * the znode, which is therefore compared only in the end.
+ *
+ * No page has an excluded or hidden path, or the data of a private znode. An event also lacks its
+ * data if the znode was private at any time between the commit and the sender's last transaction.
  */
 
 import { fieldOf } from '../../../node/common/formats/json.ts';
@@ -27,7 +30,7 @@ import type { Agreement } from './agreement.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import type { CoverageEvent } from './coverage.ts';
 import { SlowConsumer } from './mqtt-consumer.ts';
-import { isPublic, MqttHistory, type Revision } from './mqtt-history.ts';
+import { isHidden, isPublic, MqttHistory, type Revision } from './mqtt-history.ts';
 
 const RULE = 'subscribed';
 /** Every selection of sim-broker.ts publishes at least a part of these. */
@@ -71,6 +74,8 @@ export class MqttSubscribers implements Checker {
   private readonly subscriptions: readonly Subscription[];
   private readonly filtersByStream = new Map<string, PathFilter>();
   private readonly pages: { sender: Sender; entries: readonly (Change | Znode)[] }[] = [];
+  /** The replies to `aclAfter` that demand a reload. */
+  private readonly aclReloads: { sender: Sender; path: string; after: Zxid }[] = [];
   /** By subscriber and payload. */
   private readonly errorSenders = new Map<string, Sender[]>();
   /** By overflow buffer, which a restart or a snapshot replaces. */
@@ -88,25 +93,37 @@ export class MqttSubscribers implements Checker {
 
   /** The names of the subscribers that have not reached the leader's last event and ACLs. */
   get lagging(): string[] {
-    const { stream, ring } = this.broker.historyOf(this.scene.ensemble.leader?.sid ?? 0) ?? {};
+    const { stream, ring, filter } =
+      this.broker.historyOf(this.scene.ensemble.leader?.sid ?? 0) ?? {};
     const last = ring?.lastEventUpTo(ring.lastZxid ?? 0) ?? endOf(0);
     const tree = this.scene.ensemble.leader?.peer?.replica.tree;
-    const isCurrent = ({ position, znodes }: TreeFollower): boolean =>
+    const hasVisible = (znodes: TreeFollower['znodes'], root: string): boolean => {
+      const nodes = [...(tree?.all() ?? [])].filter(
+        (it) => isInSubtree(it.path, root) && filter?.isSelected(it.path) && !isHidden(it),
+      );
+      return (
+        nodes.length === znodes.size &&
+        nodes.every((it) => Number(znodes.get(it.path)?.zxid) === it.mzxid)
+      );
+    };
+    const isCurrent = ({ position, znodes }: TreeFollower, path: string): boolean =>
       position !== undefined &&
       position.stream === stream &&
       !isAfter(last, parse(position)) &&
       [...znodes.values()].every(
         (it) => isPublic(tree?.get(it.path)?.acl) !== (it.reason === 'acl'),
-      );
-    return this.subscriptions.flatMap(({ name, subscriber, consumer }) => [
-      ...(isCurrent(subscriber.follower) ? [] : [name]),
-      ...(consumer.isIdle && isCurrent(consumer.follower) ? [] : [consumer.name]),
+      ) &&
+      hasVisible(znodes, path);
+    return this.subscriptions.flatMap(({ name, path, subscriber, consumer }) => [
+      ...(isCurrent(subscriber.follower, path) ? [] : [name]),
+      ...(consumer.isIdle && isCurrent(consumer.follower, path) ? [] : [consumer.name]),
     ]);
   }
 
   finish(): void {
     const history = new MqttHistory(this.agreement.committed);
     this.checkPages(history);
+    this.checkAclReloads(history);
     for (const { name, path, reports, subscriber, consumer } of this.subscriptions) {
       this.checkConsumer(consumer, path, history);
       if (reports.length === 0) fail(`${name} reports no state`);
@@ -116,13 +133,16 @@ export class MqttSubscribers implements Checker {
         const events = published.filter((it) => isInSubtree(it.path, path));
         const start = parse(position);
         const count = events.findLastIndex((it) => !isAfter(it, start)) + 1;
-        checkState(`${name} at ${describe(start)}`, znodes, events.slice(0, count), history);
+        const isCompared = (it: string): boolean => !history.hasChangedVisibility(it);
+        const who = `${name} at ${describe(start)}`;
+        checkState(who, znodes, events.slice(0, count), history, isCompared);
         for (const [i, it] of changes.entries()) checkChange(name, it, events[count + i], history);
         if (report !== reports.at(-1)) continue;
         const missed = events[count + changes.length];
         if (missed !== undefined) fail(`${name} never reports ${describe(missed)}`);
-        checkEnd(name, subscriber.follower.znodes, events, history);
-        checkEnd(consumer.name, consumer.znodes, events, history);
+        const writes = history.lastWrites(this.filterOf(position.stream), path);
+        checkEnd(name, subscriber.follower.znodes, writes, history);
+        checkEnd(consumer.name, consumer.znodes, writes, history);
       }
     }
   }
@@ -142,9 +162,11 @@ export class MqttSubscribers implements Checker {
         const { position, znodes } = subscriber.follower;
         if (position === undefined) return;
         const version = znodes.get(QUIET_PATH)?.version ?? -1;
-        const isJustified = this.errorSenders
-          .get(name + payload)
-          ?.some((it) => justifiesReload(it, position, version, ensemble.time.nowMs));
+        const isJustified =
+          demandsAclReload(JSON.parse(payload)) ||
+          this.errorSenders
+            .get(name + payload)
+            ?.some((it) => justifiesReload(it, position, version, ensemble.time.nowMs));
         needlessReload = isJustified ? undefined : `at ${position.zxid}, after ${payload}`;
       },
       onState: (znodes, reload) => {
@@ -171,6 +193,10 @@ export class MqttSubscribers implements Checker {
 
   private checkConsumer(consumer: SlowConsumer, path: string, history: MqttHistory): void {
     const { name, events: changes, reloads } = consumer;
+    for (const { change, children } of consumer.misfits) {
+      if (![change.path, ...children].some((it) => history.hasChangedVisibility(it)))
+        fail(`${name} cannot apply ${JSON.stringify(change)}`);
+    }
     let gaps = 0;
     let expected: readonly Revision[] = [];
     let last: { stream: string; at: number } | undefined;
@@ -212,6 +238,8 @@ export class MqttSubscribers implements Checker {
       const key = name + payload;
       this.errorSenders.set(key, [...(this.errorSenders.get(key) ?? []), sender]);
     }
+    if (demandsAclReload({ error, request }))
+      this.aclReloads.push({ sender, path: request.path, after: Number(request.aclAfter) });
     if (events?.length > 0) this.onEvent('MQTT events replayed');
     if (error === 'expired') this.onEvent('MQTT load interrupted by a new leader');
     if (sid !== ensemble.leader?.sid) this.onEvent('MQTT reply of a deposed leader');
@@ -224,8 +252,9 @@ export class MqttSubscribers implements Checker {
         const { path, zxid, data } = entry;
         if (!this.filterOf(stream).isSelected(path))
           fail(`board ${sid} sends the excluded ${path}`);
-        if (data === undefined) continue;
         const first = 'event' in entry ? Number(zxid) : lastZxid;
+        if (!history.wasVisible(path, first, first)) fail(`board ${sid} sends the hidden ${path}`);
+        if (data === undefined) continue;
         const isPrivate = history.wasPrivate(path, first, lastZxid);
         if (isPrivate ? data === null : entry.reason !== 'acl') continue;
         const action = isPrivate ? 'sends the private' : 'omits the public';
@@ -234,9 +263,22 @@ export class MqttSubscribers implements Checker {
     }
   }
 
+  private checkAclReloads({ visibilityChanges }: MqttHistory): void {
+    for (const { sender, path, after } of this.aclReloads) {
+      const hasReason =
+        after < sender.coveredAfter ||
+        visibilityChanges.some((it) => it.zxid > after && isInSubtree(it.path, path));
+      if (!hasReason) fail(`board ${sender.sid} needlessly demands a reload of ${path}`);
+    }
+  }
+
   private filterOf(stream: string): PathFilter {
     return this.filtersByStream.get(stream) ?? fail('a state is from an unknown stream');
   }
+}
+
+function demandsAclReload(reply: { error?: string; request?: { aclAfter?: string } }): boolean {
+  return reply.error === 'otherStream' && reply.request?.aclAfter !== undefined;
 }
 
 function justifiesReload(
@@ -257,15 +299,18 @@ function checkState(
   znodes: ReadonlyMap<string, Znode>,
   events: readonly Revision[],
   history: MqttHistory,
+  isCompared = (_path: string): boolean => true,
 ): void {
   const expected = new Map<string, Revision>();
   for (const event of events) {
     if (event.kind === 'deleted') expected.delete(event.path);
     else expected.set(event.path, event);
   }
-  for (const path of znodes.keys()) if (!expected.has(path)) fail(`${who} has the extra ${path}`);
+  for (const path of znodes.keys())
+    if (!expected.has(path) && isCompared(path)) fail(`${who} has the extra ${path}`);
   for (const [path, revision] of expected)
-    checkZnode(who, znodes.get(path) ?? fail(`${who} lacks ${path}`), revision, history);
+    if (isCompared(path))
+      checkZnode(who, znodes.get(path) ?? fail(`${who} lacks ${path}`), revision, history);
 }
 
 function checkEnd(...args: Parameters<typeof checkState>): void {

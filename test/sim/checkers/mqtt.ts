@@ -6,7 +6,8 @@
  * the events, and mqtt-locks.ts the lock topics.
  *
  * Data is published only if its znode is world-readable, both at the commit and in the sender's
- * tree. In the end the broker retains the data of exactly those znodes.
+ * tree. In the end the broker retains the data of exactly those znodes. No topic names a znode
+ * that was hidden all along, by its own ACL and its parent's.
  */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
@@ -16,7 +17,7 @@ import { STREAM } from '../ensemble.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import { GapChecker } from './mqtt-gaps.ts';
-import { isPublic, MqttHistory } from './mqtt-history.ts';
+import { isHidden, isPublic, MqttHistory } from './mqtt-history.ts';
 import { checkLockTopics, findLockLeak, LOCK } from './mqtt-locks.ts';
 import type { Results } from './results.ts';
 
@@ -24,6 +25,7 @@ const RULE = 'published';
 const EVENT = 'picket/event';
 const STATE = 'picket/state';
 const VALUE = 'picket/value';
+const ZNODE_TOPIC = /^picket\/(?:event|state|value|lock)(\/.+)$/;
 
 interface Message {
   readonly topic: string;
@@ -56,7 +58,8 @@ export class MqttChecker implements Checker {
   resyncs = 0;
   lockReports = 0;
   readonly gaps: GapChecker | undefined;
-  private privateValue: string | undefined;
+  /** Values that were sent while their path had a private znode. */
+  private readonly suspectValues: { path: string; lastZxid: Zxid }[] = [];
   private lockLeak: Violation | undefined;
   private readonly scene: Pick<CheckerContext, 'ensemble' | 'plan'>;
   private readonly results: Pick<Results, 'changes' | 'committed'>;
@@ -64,6 +67,8 @@ export class MqttChecker implements Checker {
   /** The payloads of events that had left the sender's ring. */
   private readonly evicted = new Set<string>();
   private readonly dataMessages: DataMessage[] = [];
+  /** Each znode must have been visible at some time from `first` to `last`. */
+  private readonly names: { topic: string; path: string; first: Zxid; last: Zxid }[] = [];
 
   constructor(
     scene: Pick<CheckerContext, 'ensemble' | 'plan'>,
@@ -84,13 +89,15 @@ export class MqttChecker implements Checker {
     broker.onSent = (topic, payload, senderSid) => {
       gaps.onSent(topic, payload, senderSid);
       const tree = scene.ensemble.boards.find(({ sid }) => sid === senderSid)?.peer?.replica.tree;
+      if (tree !== undefined) this.recordName(topic, payload, tree.lastZxid);
       if (topic.startsWith(LOCK) && tree !== undefined) {
         this.lockReports += 1;
         this.lockLeak ??= findLockLeak(payload, tree, broker.settingsOf(senderSid));
       }
       if (topic.startsWith(VALUE)) {
-        const acl = tree?.get(topic.slice(VALUE.length) || '/')?.acl;
-        if (payload !== '' && !isPublic(acl)) this.privateValue ??= topic;
+        const path = topic.slice(VALUE.length) || '/';
+        if (payload !== '' && tree !== undefined && !isPublic(tree.get(path)?.acl))
+          this.suspectValues.push({ path, lastZxid: tree.lastZxid });
         return;
       }
       const { path, zxid, data, event } = JSON.parse(payload || '{}');
@@ -106,17 +113,34 @@ export class MqttChecker implements Checker {
     const { ensemble, plan } = this.scene;
     const { broker } = ensemble;
     if (broker === null) return;
-    if (plan.broker !== 'reconfigured') {
-      this.checkEvents(new PathFilter(broker.settingsOf(1).selection));
+    const history = new MqttHistory(this.results.committed);
+    for (const { topic, path, first, last } of this.names) {
+      if (history.wasVisible(path, first, last)) continue;
+      throw new Violation(RULE, `${topic} is published although the znode is hidden`);
     }
-    this.checkDataMessages();
+    if (plan.broker !== 'reconfigured') {
+      this.checkEvents(new PathFilter(broker.settingsOf(1).selection), history);
+    }
+    this.checkDataMessages(history);
     this.checkState(broker);
-    this.gaps?.finish(new MqttHistory(this.results.committed), ensemble.prng(STREAM.subscribers));
+    this.gaps?.finish(history, ensemble.prng(STREAM.subscribers));
   }
 
-  private checkEvents(filter: PathFilter): void {
+  private recordName(topic: string, payload: string, lastZxid: Zxid): void {
+    const path = ZNODE_TOPIC.exec(topic)?.[1];
+    if (path === undefined) return;
+    const hasFields = payload !== '' && !topic.startsWith(VALUE);
+    const { zxid, holders, event } = JSON.parse(hasFields ? payload : '{}');
+    // A message can wait in the outbox, so it may be as old as what it reports.
+    const first = Number(zxid ?? holders?.[0]?.token ?? 0);
+    this.names.push({ topic, path, first, last: event ? first : lastZxid });
+  }
+
+  private checkEvents(filter: PathFilter, history: MqttHistory): void {
     const groups = groupByTransaction(
-      this.results.changes.filter((it) => filter.isSelected(it.path)),
+      this.results.changes.filter(
+        ({ path, zxid }) => filter.isSelected(path) && history.wasVisible(path, zxid, zxid),
+      ),
     );
     const indexByZxid = new Map(groups.map(({ zxid }, index) => [zxid, index]));
     let next = 0;
@@ -152,10 +176,11 @@ export class MqttChecker implements Checker {
     throw new Violation(RULE, `${text}, nor anything after it`);
   }
 
-  private checkDataMessages(): void {
+  private checkDataMessages(history: MqttHistory): void {
     if (this.lockLeak !== undefined) throw this.lockLeak;
-    if (this.privateValue !== undefined) {
-      throw new Violation(RULE, `${this.privateValue} is published although the znode is private`);
+    for (const { path, lastZxid } of this.suspectValues) {
+      if (!history.wasPrivate(path, lastZxid, lastZxid)) continue;
+      throw new Violation(RULE, `${VALUE}${path} is published although the znode is private`);
     }
     const changesByPath = new Map<string, Results['changes'][number][]>();
     for (const change of this.results.changes) {
@@ -189,8 +214,9 @@ export class MqttChecker implements Checker {
     const topics = new Set(
       [...retained.keys()].filter((topic) => topic.startsWith(STATE) || topic.startsWith(VALUE)),
     );
-    for (const { path, mzxid, acl, data } of tree.all()) {
-      if (!filter.isSelected(path)) continue;
+    for (const node of tree.all()) {
+      const { path, mzxid, acl, data } = node;
+      if (!filter.isSelected(path) || isHidden(node)) continue;
       const suffix = path === '/' ? '' : path;
       const value =
         publishesValues && isPublic(acl) ? Buffer.from(data ?? []).toString('latin1') : '';
@@ -211,7 +237,10 @@ export class MqttChecker implements Checker {
       throw new Violation(RULE, `the broker retains ${text}`);
     }
     for (const topic of topics)
-      throw new Violation(RULE, `the broker retains ${topic}, which is deleted or not selected`);
+      throw new Violation(
+        RULE,
+        `the broker retains ${topic}, which is deleted, hidden or excluded`,
+      );
   }
 }
 

@@ -148,9 +148,9 @@ export class SimBroker {
         if (role === 'leading') bridge()?.lead(epoch, lastZxid());
         else bridge()?.stopLeading();
       },
-      onChange: (kind, node, header) => {
+      onChange: (...change) => {
         this.lastActiveMs = this.time.nowMs;
-        bridge()?.observe(numbering.change(kind, node, header));
+        bridge()?.observe(numbering.change(...change));
       },
       onTreeReplaced: () => bridge()?.restart(lastZxid()),
     };

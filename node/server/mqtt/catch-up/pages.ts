@@ -10,9 +10,14 @@ import type { ChangeRing } from '../change-ring.ts';
 import { encodeEvent, encodeState } from '../envelope.ts';
 import { endOf, isEventPosition } from '../event-chain.ts';
 import type { PathFilter } from '../path-filter.ts';
-import { stateOf } from '../peer-bridge.ts';
+import { isHidden, stateOf } from '../peer-bridge.ts';
 import type { Leadership } from '../start-position.ts';
-import { listAclChanges, mayHaveBeenPrivate } from './acl-scan.ts';
+import {
+  hasVisibilityChanged,
+  listAclChanges,
+  mayHaveBeenPrivate,
+  mayHaveChangedVisibility,
+} from './acl-scan.ts';
 import { encodePosition, type StreamPosition } from './protocol.ts';
 import { type CatchUpError, type CatchUpRequest, invalid, type Query } from './request.ts';
 import { scanSubtree } from './subtree-scan.ts';
@@ -22,6 +27,11 @@ const FRAME_BYTES = 224;
 /** Bounds the time of a page for which few changes or znodes qualify. */
 const VISITS_MAX = 4096;
 const RELOAD = 'request the state again';
+/** Not `tooOld`, which a subscriber doubts for as long as live events arrive. */
+const OTHER_ZNODES: CatchUpError = {
+  error: 'otherStream',
+  message: `a change of an ACL may have hidden or revealed znodes; ${RELOAD}`,
+};
 
 /** What a leader is publishing. */
 export interface PublishedHistory {
@@ -186,11 +196,16 @@ function addZnodes(
       message: 'next is not from this leader; request the first page again',
     };
   }
+  let mustReload =
+    aclAfter !== undefined && appliesAcls && hasVisibilityChanged(ring, path, aclAfter);
+  if (mustReload) return OTHER_ZNODES;
   let visits = 0;
   const accept = (node: Znode): boolean => {
     visits += 1;
     const isWanted = aclAfter === undefined || mayHaveBeenPrivate(node);
     if (!isWanted || !filter.isSelected(node.path)) return visits <= VISITS_MAX;
+    if (mustReload === undefined && mayHaveChangedVisibility(node)) mustReload = true;
+    if (appliesAcls && isHidden(node)) return visits <= VISITS_MAX;
     const state = stateOf(node);
     return entries.add((bytesMax) =>
       encodeState(appliesAcls ? state : { ...state, isPrivate: false }, bytesMax),
@@ -200,6 +215,7 @@ function addZnodes(
   const row = listed
     ? listed.find((node) => node.row >= Number(firstRow) && !accept(node))?.row
     : scanSubtree(tree, path, Number(firstRow), accept);
+  if (mustReload) return OTHER_ZNODES;
   const zxid = lastZxidOf(history);
   const last = ring.lastEventUpTo(zxid);
   const position = {

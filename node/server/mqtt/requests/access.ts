@@ -11,6 +11,7 @@ import type { Znode } from '../../../core/tree/table/znode.ts';
 import { computeAuthDigest } from '../../sessions/authentication.ts';
 import type { Identity } from '../../sessions/in-process-clients.ts';
 import { PathFilter } from '../path-filter.ts';
+import { isHidden } from '../peer-bridge.ts';
 import { type Request, RequestError } from './request.ts';
 
 export class Access {
@@ -66,6 +67,15 @@ export class Access {
     throw noAuth(
       `the ${owner}'s ACL does not give MQTT clients ${permission} permission; ${remedy}`,
     );
+  }
+
+  /** Whether subscribers must not learn of the znode at all. */
+  hides(node: Znode): boolean {
+    return !this.publishesAll && isHidden(node);
+  }
+
+  hidesChildrenOf(parent: Znode | undefined): boolean {
+    return !this.publishesAll && parent !== undefined && !isPublic(parent.acl);
   }
 
   /** Whether subscribers see the znode's data. */

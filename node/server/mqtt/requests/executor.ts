@@ -14,6 +14,7 @@ import { SessionId } from '../../../core/session-id.ts';
 import { aclBytes } from '../../../core/tree/acl/access.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { RECEIPTS_PATH, SENDER_ADDRESS } from '../../../core/tree/mqtt-znodes.ts';
+import { parentOf } from '../../../core/tree/path.ts';
 import { statOf } from '../../../core/tree/table/znode.ts';
 import type { TxnResult } from '../../../core/tree/txn-result.ts';
 import type { InProcessClient } from '../../sessions/in-process-clients.ts';
@@ -86,7 +87,8 @@ export class Executor {
       // The version makes the write fail if a newer one is proposed but not yet committed.
       const { version } = (isOvertaken && this.options.tree().get(request.path)) ?? request;
       try {
-        return isRead ? this.read(request) : { ...(await this.write({ ...request, version })) };
+        if (isRead) return this.read(request);
+        return this.conceal(await this.write({ ...request, version }), request);
       } catch (error) {
         if (error instanceof MultiError && isOvertaken?.()) return undefined;
         const isConflict = error instanceof MultiError && CONFLICTS.includes(error.code);
@@ -108,7 +110,7 @@ export class Executor {
   private read({ op, path }: Request): JsonObject {
     const { access, tree } = this.options;
     const node = tree().get(path);
-    if (node === undefined) throw noNode();
+    if (node === undefined || access.hides(node)) throw noNode();
     access.checkReadable(node);
     if (op === 'get') {
       const state = { path, data: node.dataView, stat: statOf(node) };
@@ -121,6 +123,17 @@ export class Executor {
     }
     const children = [...node.children()].filter((it) => access.filter.isSelected(it.path));
     return { children: children.map(({ name }) => name).sort() };
+  }
+
+  /** Any client may subscribe to replies, so they add nothing about a hidden znode. */
+  private conceal(result: WriteResult, request: Request): JsonObject {
+    const { access, tree } = this.options;
+    const path = result.path ?? request.path;
+    const node = tree().get(path);
+    // A request gives its znode the parent's ACL, which matters if the znode is gone again.
+    const isHidden = node ? access.hides(node) : access.hidesChildrenOf(tree().get(parentOf(path)));
+    if (!isHidden) return { ...result };
+    return { ...result, path: request.isSequential ? null : undefined, version: undefined };
   }
 
   private async write(request: Request): Promise<WriteResult> {

@@ -82,7 +82,7 @@ function planCreate(request: Request, tree: DataTree, access: Access): WritePlan
 
 function planSet({ path, data, version }: Request, node: Znode, access: Access): WritePlan {
   access.checkPermission(node, 'write');
-  checkVersion(node, version);
+  checkVersion(node, version, access);
   // Always write if the data is unpublished, or `changed: false` would confirm a client's guess.
   const changed = !access.isPublished(node) || !isSame(node.dataView, data);
   return {
@@ -95,16 +95,17 @@ function planSet({ path, data, version }: Request, node: Znode, access: Access):
 function planDelete({ path, version }: Request, node: Znode, access: Access): WritePlan {
   if (path === '/') throw badArguments('the root cannot be deleted');
   access.checkPermission(node.parent, 'delete');
-  checkVersion(node, version);
+  checkVersion(node, version, access);
   if (node.numChildren > 0) {
     throw new RequestError(ErrorCode.notEmpty, 'the znode has children; delete them first');
   }
   return { ops: [{ type: OpCode.delete, path, version }], predicted: {}, isPublic: true };
 }
 
-function checkVersion(node: Znode, version: number): void {
+function checkVersion(node: Znode, version: number, access: Access): void {
   if (version === -1 || version === node.version) return;
-  const message = `version is ${version}, but the znode has version ${node.version}`;
+  const actual = access.hides(node) ? 'another' : `version ${node.version}`;
+  const message = `version is ${version}, but the znode has ${actual}`;
   throw new RequestError(ErrorCode.badVersion, message);
 }
 

@@ -105,6 +105,7 @@ function fullChange(n: number, data: Uint8Array | null): CommittedChange {
     session: new SessionId(9, -10),
     isPrivate: n % 3 === 0,
     isOwnEphemeral: n % 5 === 0,
+    changesVisibility: n % 7 === 0,
   };
 }
 

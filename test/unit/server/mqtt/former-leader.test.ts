@@ -5,10 +5,12 @@ import { makeZxid } from '../../../../node/core/zxid.ts';
 import { MqttBridge } from '../../../../node/server/mqtt/bridge.ts';
 import type { BrokerLink, LinkEvents } from '../../../../node/server/mqtt/broker-link.ts';
 import { encodeCursor } from '../../../../node/server/mqtt/envelope.ts';
+import { PathFilter } from '../../../../node/server/mqtt/path-filter.ts';
 import { FakeTree, quietLog } from '../../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 
 const CURSOR = 'picket/cursor';
+const SETTINGS = { appliesAcls: true, filter: new PathFilter({}, true).fingerprint };
 
 /** Server 1 leads epoch 1 and has sent a change that the broker has not acknowledged yet. */
 class Fixture {
@@ -57,7 +59,7 @@ class Fixture {
   }
 
   receiveCursor(epoch: number, sid: number, isRetained = false): void {
-    const cursor = { zxid: makeZxid(epoch, 0), epoch, sid, isResyncing: false, appliesAcls: true };
+    const cursor = { zxid: makeZxid(epoch, 0), epoch, sid, isResyncing: false, ...SETTINGS };
     this.events?.onMessage(CURSOR, Buffer.from(encodeCursor(cursor)), isRetained);
     while (this.nextAck < this.sent.length) this.sent[this.nextAck++]?.onAck();
   }

@@ -192,12 +192,25 @@ describe('a lock topic', () => {
     it.lead();
     assert.deepEqual(it.summary(), { '/pump': 'secret 1+0' });
     it.write(setAcl(nameOf('/pump/lock-', 1), ONLY_ANA));
+    assert.deepEqual(it.summary(), {});
+    it.write(setAcl('/pump', OPEN_ACL_UNSAFE));
     assert.deepEqual(it.summary(), { '/pump': '? 1+0' });
     it.write(setAcl(nameOf('/pump/lock-', 1), OPEN_ACL_UNSAFE));
     assert.deepEqual(it.summary(), { '/pump': 'secret 1+0' });
     it.write(setAcl(nameOf('/pump/lock-', 1), ONLY_ANA));
     it.lead(it.start(true, { publishesAll: true }));
     assert.deepEqual(it.summary(), { '/pump': 'secret 1+0' });
+  });
+
+  test('is cleared while the lock itself is hidden', () => {
+    const it = new Fixture('/app', '/app/pump');
+    it.contend('/app/pump/lock-', 1, 'a');
+    it.write(setAcl('/app/pump', ONLY_ANA));
+    it.lead();
+    it.write(setAcl('/app', ONLY_ANA));
+    assert.deepEqual(it.summary(), {});
+    it.write(setAcl('/app', OPEN_ACL_UNSAFE));
+    assert.deepEqual(it.summary(), { '/app/pump': 'a 1+0' });
   });
 
   test('loses an id that becomes private while its message waits to be sent', () => {

@@ -4,12 +4,14 @@ import { test } from 'node:test';
 import { MqttBridge } from '../../../../node/server/mqtt/bridge.ts';
 import type { LinkEvents } from '../../../../node/server/mqtt/broker-link.ts';
 import { encodeCursor } from '../../../../node/server/mqtt/envelope.ts';
+import { PathFilter } from '../../../../node/server/mqtt/path-filter.ts';
 import { FakeTree, quietLog } from '../../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 
 test('a message awaiting retry is sent without data if the znode has become private', () => {
   const [tree, clock] = [new FakeTree(), new VirtualClock()];
-  const cursor = { zxid: tree.zxid, epoch: 1, sid: 1, isResyncing: false, appliesAcls: true };
+  const settings = { appliesAcls: true, filter: new PathFilter({}, true).fingerprint };
+  const cursor = { zxid: tree.zxid, epoch: 1, sid: 1, isResyncing: false, ...settings };
   let sent: { payload: string; onAck: () => void }[] = [];
   let events: LinkEvents | undefined;
   const bridge = new MqttBridge({
