@@ -1,22 +1,27 @@
 /** A backup from before `picket access close` does not open the ensemble again. */
 import fs from 'node:fs';
-import { after, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { ExitCode } from '../../../node/server/runtime/exit-codes.ts';
 import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { awaitStatus, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, Program } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 after(killAll);
 
-test('a managed restore keeps all boards closed, and another is refused', async (t) => {
+const JOIN = / (restore --manage-services --join .* --yes)/;
+
+const systemctl = (verb: string, ...boards: SetupBoard[]) =>
+  Promise.all(
+    boards.map((it) => new Program('systemctl', [verb, 'picket'], it.options).awaitSuccess()),
+  );
+
+/** Starts an open ensemble of the first `count` boards, from files that are written by hand. */
+async function startOpen(t: TestContext, count: number) {
   const timing = ['tickTime=200', 'initLimit=50', 'syncLimit=5', 'maxSessionTimeout=1000'];
-  const [a, b] = await threeBoards(...timing);
-  const boards = [a, b];
-  const systemctl = (verb: string) =>
-    Promise.all(
-      boards.map((it) => new Program('systemctl', [verb, 'picket'], it.options).awaitSuccess()),
-    );
+  const all = await threeBoards(...timing);
+  const boards = all.slice(0, count);
   for (const [index, board] of boards.entries()) {
     board.set(
       ...boards.map((it, at) => `server.${at + 1}=${it.address};127.0.0.1:${it.clientPort}`),
@@ -27,8 +32,13 @@ test('a managed restore keeps all boards closed, and another is refused', async 
     t.after(() => systemd.kill());
     board.options = { env: systemd.env };
   }
-  await systemctl('start');
-  await awaitStatus(a, /^Healthy/);
+  await systemctl('start', ...boards);
+  await awaitStatus(all[0], /^Healthy/);
+  return all;
+}
+
+test('a managed restore keeps all boards closed, and another is refused', async (t) => {
+  const [a, b] = await startOpen(t, 2);
   const backUp = (name: string) => a.succeeds(`backup ${a.path(name)} --allow-same-disk`);
   await backUp('empty.backup');
   await a.succeeds('set /kept x');
@@ -44,18 +54,62 @@ test('a managed restore keeps all boards closed, and another is refused', async 
     ['plain.backup', /^Closed.*0 allowed entries/s],
   ] as const) {
     const source = a.start(`restore ${a.path(name)} --manage-services --yes`);
-    const [, join = ''] = await source.waitFor(/ (restore --manage-services --join .* --yes)/);
+    const [, join = ''] = await source.waitFor(JOIN);
     await Promise.all([b.succeeds(join), source.awaitSuccess()]);
     await b.succeeds('access', entries);
   }
 
-  await systemctl('stop');
+  await systemctl('stop', a, b);
   const byHand = `restore ${a.path('plain.backup')} --yes`;
   await a.refuses(byHand, ExitCode.invalidInvocation, /would open.*picket\.access=closed/s);
   fs.appendFileSync(a.file, '# BEGIN picket.cluster\n');
   await a.refuses(byHand, ExitCode.invalidInvocation, /would open/);
   a.set('picket.access=closed');
   await a.succeeds(byHand);
+});
+
+/** Returns the boards, and the command that restores an open backup on the third. */
+async function closeWithoutThird(t: TestContext) {
+  const [a, b, c] = await startOpen(t, 3);
+  await a.write('/kept');
+  await a.succeeds(`backup ${a.path('open.backup')} --allow-same-disk`);
+  await systemctl('stop', c);
+  await a.succeeds('access close --yes');
+  await b.assertHas('/kept');
+  return { a, b, c, restore: `restore ${a.path('open.backup')} --manage-services --yes` };
+}
+
+test('a board that has missed the closing learns of it from the others', async (t) => {
+  const { a, b, c, restore } = await closeWithoutThird(t);
+  const restoreOnThird = async () => {
+    const source = c.start(restore);
+    const [, join = ''] = await source.waitFor(JOIN);
+    await Promise.all([a.succeeds(join), b.succeeds(join), source.awaitSuccess()]);
+    await a.succeeds('access', /^Closed/);
+  };
+  await restoreOnThird();
+
+  // Without its data, it must not take the earlier restore for its own.
+  await a.write('/later');
+  await systemctl('stop', c);
+  fs.rmSync(c.path('data'), { recursive: true });
+  const refusal = await c.run(`${restore} --sid 3`);
+  assertExit(refusal, ExitCode.conflict, /has served since.*--join.*anew, repeat/s);
+  await c.succeeds(`${JOIN.exec(refusal.output)?.[1]}`);
+  await restoreOnThird();
+  await a.succeeds('ls /', /^(?!.*later).*kept/s);
+});
+
+test('the others refuse its data if they were stopped before it could ask', async (t) => {
+  const { a, b, c, restore } = await closeWithoutThird(t);
+  await systemctl('stop', a, b);
+  const source = c.start(restore);
+  const [, join = ''] = await source.waitFor(JOIN);
+  assertExit(await a.run(join), ExitCode.invalidInvocation, /would open.*picket\.access=closed/s);
+  for (const board of [a, b, c]) board.set('picket.access=closed');
+  await systemctl('restart', c);
+  await Promise.all([a.succeeds(join), b.succeeds(join), source.awaitSuccess()]);
+  await a.succeeds('access', /^Closed/);
 });
 
 test('a new card is closed by an open backup, unless its zoo.cfg says otherwise', async () => {

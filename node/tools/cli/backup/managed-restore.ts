@@ -70,6 +70,7 @@ import {
   withBackupMembers,
 } from './restore-plan.ts';
 import { isInterrupted, replaceData } from './restore-target.ts';
+import { refuseOpenSource } from './restored-access.ts';
 import { endSessions, fingerprintOf, longestSessionMs, membersIn } from './restored-state.ts';
 
 export interface ManagedOptions {
@@ -82,6 +83,7 @@ export interface ManagedOptions {
 const UNCHANGED =
   'The server is stopped, and its data is unchanged. Repeat this command, or start the server to ' +
   'give up';
+const ANEW = 'To restore the backup anew, repeat this command afterward.';
 /** Shorter waits are normal, and need no advice. */
 const ADVICE_DELAY_MS = 10_000;
 
@@ -137,9 +139,7 @@ export class ManagedRestore {
       note?.previousIds.includes(origin.id) === false &&
       (await this.canFinish(origin.founders))
     )
-      print(
-        'This board has the backup already. To restore it anew, repeat this command afterward.',
-      );
+      print(`This board has the backup already. ${ANEW}`);
     else await this.becomeSource(backup, note, load);
     for (;;) {
       const rival = await this.startAndServe(backup);
@@ -147,6 +147,13 @@ export class ManagedRestore {
       await this.stop();
       if (this.readOwn().recovery?.isPending) await this.becomeFollower(rival);
     }
+  }
+
+  /** Asks the other members. */
+  survey(): Promise<Responses> {
+    const { servers, onlyInFile } = this.known;
+    const others = servers.filter(({ sid }) => sid !== this.config.sid);
+    return queryServers(this.target, others, onlyInFile);
   }
 
   /** Takes the data of the restore that has printed `id`. */
@@ -226,8 +233,15 @@ export class ManagedRestore {
     const isUnused = !former.ensembleIds.includes(earlier?.id ?? '') || isInterrupted(config);
     const id = isUnused ? earlier?.id : undefined;
     const ids = [...this.ownIds, ...(earlier?.previousIds ?? [])].filter((it) => it !== id);
-    if (ids.length === 0 && backup.ensembleId !== null) ids.push(backup.ensembleId);
+    const isNewCard = ids.length === 0;
+    if (isNewCard && backup.ensembleId !== null) ids.push(backup.ensembleId);
     const begun = this.findSameBackup(await this.survey(), ids, backup);
+    if (begun?.recovery?.isPending === false) {
+      const problem = `server ${begun.sid} was restored from this backup, and has served since`;
+      // Only data from before that restore shows that this board has missed it.
+      if (isNewCard) throw this.refuseServing(problem, begun);
+      print(`This board joins the others, because ${problem}. ${ANEW}`);
+    }
     const note = writeNote(config.dataDir, fingerprintOf(backup), ids, id);
     await this.stop();
     if (begun?.ensembleId) return await this.becomeFollower(begun.ensembleId);
@@ -306,6 +320,7 @@ export class ManagedRestore {
       if (!(hasServed || isOver || own.recovery?.isPending)) return {};
       if (view === undefined || (source === undefined && !hasServed))
         return { pending: 'the board with the backup has not started its server' };
+      if (source !== undefined && !hasServed) refuseOpenSource(config, source);
       const decision = planJoin(own, known, view, restored);
       if (decision.kind !== 'recover')
         throw new CommandError(`Nothing was changed: ${decision.reason}`, ExitCode.notRecovered);
@@ -420,11 +435,16 @@ export class ManagedRestore {
     const other = rivals.find((it) => !startsAt(it, zxid));
     if (other !== undefined) {
       const problem = `server ${other.sid} has been given other data than this backup`;
+      if (other.hasLeader) throw this.refuseServing(problem, other);
       const remedy = this.advice.describeRival(other);
-      if (other.hasLeader) throw new CommandError(problem, ExitCode.conflict, remedy);
       this.printOnce(`Warning: ${problem}. Press Ctrl-C on one of the two boards. ${remedy}`);
     }
     return rivals.find((it) => startsAt(it, zxid));
+  }
+
+  private refuseServing(problem: string, rival: Survivor): CommandError {
+    const lines = [`${problem}.`, this.advice.describeRival(rival), ANEW];
+    return CommandError.multiline(lines.join('\n'), ExitCode.conflict);
   }
 
   /** Before the data goes, so that a repeated command still finds the members. */
@@ -433,12 +453,6 @@ export class ManagedRestore {
     const edits = planEdits(config, membersOf(members), 'restore');
     validateEdits(config, edits);
     for (const edit of edits) writeEdit(edit);
-  }
-
-  private survey(): Promise<Responses> {
-    const { servers, onlyInFile } = this.known;
-    const others = servers.filter(({ sid }) => sid !== this.config.sid);
-    return queryServers(this.target, others, onlyInFile);
   }
 
   private printOnce(line: string): void {

@@ -132,9 +132,12 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
     if (await wouldServeAlone(config, options))
       await refuseMemberAddress(config, [...members, ...(edit?.former ?? [])], backup.ensembleId);
     const { manageServices } = options;
+    const isManaged = manageServices && config.mode !== 'standalone';
+    const restore = isManaged ? await ManagedRestore.create(config, options) : undefined;
+    const others = (await restore?.survey())?.survivors ?? [];
     // At zxid 0, the other boards have nothing to copy.
-    const isCopied = manageServices === true && backup.zxid > 0;
-    const closing = verified.isOpen ? planClosing(config, isCopied) : null;
+    const isCopied = restore !== undefined && backup.zxid > 0;
+    const closing = verified.isOpen ? planClosing(config, isCopied, others) : null;
     if (closing !== null) print(closing);
     const load = async (): Promise<DataTree> => {
       const tree = await loadTree(source, config, progress);
@@ -144,8 +147,7 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
       return tree;
     };
     if (manageServices) checkDirectories(config);
-    if (manageServices && config.mode !== 'standalone') {
-      const restore = await ManagedRestore.create(config, options);
+    if (restore !== undefined) {
       restore.checkSource();
       if (!options.yes) await confirm('Stop the ensemble, and replace its data with this backup?');
       writeMissingId(config);

@@ -11,6 +11,7 @@ import { readFormerData } from '../../../storage/offline/former-data.ts';
 import { whileLocked } from '../../management/board/managed-server.ts';
 import { CommandError } from '../../management/command/command-error.ts';
 import { asOwnerOf } from '../recover/data-owner.ts';
+import type { Survivor } from '../recover/survey.ts';
 
 const CLOSED = 'and admits only its boards, and the users and addresses above.';
 
@@ -18,10 +19,14 @@ const CLOSED = 'and admits only its boards, and the users and addresses above.';
  * For an open backup, the message that announces closing, or null to leave it open. All boards must
  * get the same tree, so a member can close it only if `isCopied` by the others.
  */
-export function planClosing(config: PeerConfig, isCopied: boolean): string | null {
+export function planClosing(
+  config: PeerConfig,
+  isCopied: boolean,
+  others: readonly Survivor[],
+): string | null {
   if (config.logins.access === 'closed') return null;
   // The playbook sets this record aside first, because its inventory decides.
-  const { wasClosed } = readRecoveryFile(config.dataDir);
+  const wasClosed = readRecoveryFile(config.dataDir).wasClosed || others.some((it) => it.isClosed);
   if (!wasClosed && !mayHaveLostRecord(config)) return null;
   if (config.mode !== 'standalone' && !isCopied)
     throw new CommandError(
@@ -34,6 +39,17 @@ export function planClosing(config: PeerConfig, isCopied: boolean): string | nul
     ? `The ensemble stays closed, ${CLOSED}`
     : `This board has no record that the ensemble was open. It will be closed, ${CLOSED}\n` +
         `To open it afterward, run: ${picket('access open')}`;
+}
+
+/** The board with the backup may have been off when the ensemble was closed. */
+export function refuseOpenSource({ logins, dataDir }: PeerConfig, source: Survivor): void {
+  if (source.isClosed || logins.access === 'closed' || !readRecoveryFile(dataDir).wasClosed) return;
+  throw new CommandError(
+    `the data of server ${source.sid} would open the ensemble, which is closed`,
+    ExitCode.invalidInvocation,
+    "This board's data is unchanged. Set picket.access=closed in every board's zoo.cfg, restart " +
+      `server ${source.sid}, and repeat this command`,
+  );
 }
 
 /** For a repeated restore, which would otherwise take the data of this one for an open board's. */

@@ -53,6 +53,8 @@ export interface Survivor extends JournalView {
   /** The server's current and remembered voter lists. It needs a quorum of each one. */
   readonly lists: readonly VoterList[];
   readonly recovery?: RecoveryView | undefined;
+  /** Known only for a running server. */
+  readonly isClosed?: boolean;
   /** The highest promise, also in set-aside data. Known only for a stopped local server. */
   readonly promisedEpoch?: number;
   /** The ensemble that has replaced its own. Known only for a stopped local server. */
@@ -227,6 +229,7 @@ function toSurvivor(response: BrdsResponse): Survivor {
     version: Number.parseInt(reconfigured?.version ?? '0', 16),
     lists: [voters.own, ...voters.remembered],
     recovery: response.recovery,
+    isClosed: response.access === 'closed',
     isDamaged: !hasVote && response.data.state !== 'intact',
   };
 }
