@@ -48,8 +48,8 @@ export function checkSuperLogin({ config, settings }: ConfigReadResult): void {
     return;
   settings.warn(
     SUPER_DIGEST,
-    `does not match ${loginFile}, with which picket commands log in; copy the one that has ` +
-      'changed back from another board',
+    `does not match ${loginFile}, with which picket commands log in; finish changing the ` +
+      'password, or copy the one that has changed back from another board',
   );
 }
 
