@@ -159,6 +159,9 @@ async function hold(name: LockName, lock: Lock, isShared: boolean): Promise<void
   try {
     await write();
     send({ type: 'acquired', lock: name });
+    // A watch that the fault freezes before it has a leader would be right in the end, by chance.
+    const isWatched = () => name !== 'election' || leader.latest?.token === lock.token;
+    while (isKeeping && lock.isHeld && !isWatched()) await delay(STEP_MS);
     const keeps = isKeeping && isShared === (name === 'shared') && lock.isHeld;
     if (keeps) send({ type: 'kept', lock: name });
     // Long enough for the holders of a semaphore to meet.
