@@ -324,7 +324,13 @@ class Run {
     const { subscribers, ensemble } = this;
     if (subscribers === null) return;
     const isDone = (): boolean => subscribers.lagging.length === 0 && this.isQuiescent();
-    await this.runUntil(ensemble.time.nowMs + CATCH_UP_MS, isDone);
+    let checkAtMs = 0;
+    // The comparison walks the tree for each subscriber, which is too slow after every event.
+    await this.runUntil(ensemble.time.nowMs + CATCH_UP_MS, () => {
+      if (ensemble.time.nowMs < checkAtMs || !this.isQuiescent()) return false;
+      checkAtMs = ensemble.time.nowMs + 100;
+      return isDone();
+    });
     if (!isDone()) throw new Violation('progress', `not caught up: ${subscribers.lagging}`);
   }
 
