@@ -102,6 +102,9 @@ test('init closes only a new ensemble, and join takes its mode', async () => {
       .read()
       .match(/^(picket\.access|enforce).*/gm)
       ?.join();
+  // A server that has run, but has never had a client, counts as new.
+  await a.startServer().waitFor(/picket is up/);
+  await a.server?.stop('SIGTERM');
   await a.succeeds('init --no-invite --mqtt mqtt://127.0.0.1:1 --mqtt-public', closed);
   assert.match(a.read(), /^picket\.mqtt\.public=true$/m);
   await a.succeeds('init --no-invite', closed);

@@ -2,6 +2,7 @@
 import { boardCommand } from '../../../common/config/remedies.ts';
 import { OsDisk } from '../../../storage/log/os-disk.ts';
 import { replaceFileSync } from '../../../storage/log/replace-file.ts';
+import { readLocalState } from '../../../storage/offline/start-prediction.ts';
 import { AccessStore } from '../../management/access/access-store.ts';
 import { loginLines } from '../../management/access/login-lines.ts';
 import { listUsers, withPassword } from '../../management/access/stored-users.ts';
@@ -37,7 +38,8 @@ export function planAccess(board: LocalBoard, { open, requireLogin }: AccessOpti
     };
   }
   const isRepeated = config.servers.length > 0 && config.clusterKeyFile !== undefined;
-  const isDecided = board.hasData || isRepeated || settings.text('picket.access') === 'open';
+  const hasHadClients = readLocalState(config).hasTransactions;
+  const isDecided = hasHadClients || isRepeated || settings.text('picket.access') === 'open';
   return isDecided ? {} : { 'picket.access': 'closed' };
 }
 
