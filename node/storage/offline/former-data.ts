@@ -31,6 +31,8 @@ export interface FormerData {
   readonly ensembleIds: readonly string[];
   /** What recoveries have replaced. Set-aside data may be of an undone one, and does not count. */
   readonly previousIds: readonly string[];
+  /** The ensemble of the data that is not set aside, and those that it has replaced. */
+  readonly currentIds: readonly string[];
 }
 
 const DATA_FOLDER = new RegExp(`^(${JOURNAL_NAME}|${SNAPSHOTS_NAME}|${SET_ASIDE_NAME}\\.\\d+)$`);
@@ -54,7 +56,8 @@ export function readFormerData({ dataDir, dataLogDir }: DataDirs): FormerData {
   const ensembleIds = [...new Set(ensembles.flatMap(({ ids }) => ids))];
   const current = unlessUnreadable(() => readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME)) ?? [];
   const previousIds = fieldOf(current, 'previousIds').split(',').filter(isEnsembleIdText);
-  return { epoch: Math.max(0, ...epochs), ensembleIds, previousIds };
+  const currentIds = [...readEnsemble(dataDir).flatMap(({ ids }) => ids), ...previousIds];
+  return { epoch: Math.max(0, ...epochs), ensembleIds, previousIds, currentIds };
 }
 
 function findFolders(directory: string, depth = FOLDER_DEPTH): string[] {

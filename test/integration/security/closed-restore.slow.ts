@@ -64,8 +64,28 @@ test('a managed restore keeps all boards closed, and another is refused', async 
   await a.refuses(byHand, ExitCode.invalidInvocation, /would open.*picket\.access=closed/s);
   fs.appendFileSync(a.file, '# BEGIN picket.cluster\n');
   await a.refuses(byHand, ExitCode.invalidInvocation, /would open/);
+  const keyless = b.read();
+  for (const board of [a, b]) {
+    board.set('picket.access=closed');
+    await board.succeeds(`${byHand} --clients-stopped`);
+  }
+  // A container is often given the key for the restore alone.
+  fs.writeFileSync(b.file, keyless);
+  await systemctl('start', a, b);
+  await awaitStatus(a, /^Healthy/);
+  await b.succeeds('access', /^Closed/);
+});
+
+test('boards do not serve together if only one has closed the backup', async (t) => {
+  const [a, b] = await startOpen(t, 2);
+  await a.write('/kept');
+  await a.succeeds(`backup ${a.path('open.backup')} --allow-same-disk`);
+  await systemctl('stop', a, b);
   a.set('picket.access=closed');
-  await a.succeeds(byHand);
+  for (const board of [a, b])
+    await board.succeeds(`restore ${a.path('open.backup')} --yes --clients-stopped`);
+  await systemctl('start', a, b);
+  await awaitStatus(a, /different ensembles/);
 });
 
 /** Returns the boards, and the command that restores an open backup on the third. */
@@ -112,6 +132,16 @@ test('the others refuse its data if they were stopped before it could ask', asyn
   await a.succeeds('access', /^Closed/);
 });
 
+test('a board that joins too late warns that the ensemble is open', async (t) => {
+  const { a, b, c, restore } = await closeWithoutThird(t);
+  await systemctl('stop', a, b);
+  fs.rmSync(a.path('data'), { recursive: true });
+  const source = c.start(restore);
+  const [, join = ''] = await source.waitFor(JOIN);
+  await Promise.all([a.succeeds(`${join} --sid 1`), source.awaitSuccess()]);
+  await b.succeeds(join, /was closed, but the restored one is open.* access close/s);
+});
+
 test('a new card is closed by an open backup, unless its zoo.cfg says otherwise', async () => {
   const board = await SetupBoard.create();
   board.initOptions.push('--open');
@@ -140,9 +170,13 @@ test('a new card is closed by an open backup, unless its zoo.cfg says otherwise'
   await board.succeeds(restore, /stays closed/);
   await startsAs(/^Closed/);
   await board.succeeds('access open', /Opened/);
-  await board.server?.stop();
-  await board.succeeds(restore);
-  await startsAs(/^Open/);
+  const later = `${tempDir()}/later.backup`;
+  await board.succeeds(`backup ${later} --allow-same-disk`);
+  for (const _ of ['first', 'repeated']) {
+    await board.server?.stop();
+    await board.succeeds(restore.replace(backup, later));
+    await startsAs(/^Open/);
+  }
 
   await loseCard('picket.access=open');
   await board.succeeds(`${restore} --sid 1`);
@@ -151,6 +185,18 @@ test('a new card is closed by an open backup, unless its zoo.cfg says otherwise'
   await board.server?.stop();
   board.flash('picket.access=new');
   await board.succeeds(restore, /no record/);
+
+  // The data of another ensemble says nothing about this one, whether it is set aside or not.
+  for (const isSetAside of [false, true]) {
+    board.flash();
+    await board.restart();
+    await board.write('/other');
+    await board.server?.stop();
+    if (isSetAside) await board.succeeds('set-aside');
+    board.set('picket.access=new');
+    await board.succeeds(restore, /no record/);
+  }
+
   board.flash();
   await board.succeeds(restore);
   await startsAs(/^Open/);

@@ -70,7 +70,7 @@ import {
   withBackupMembers,
 } from './restore-plan.ts';
 import { isInterrupted, replaceData } from './restore-target.ts';
-import { refuseOpenSource } from './restored-access.ts';
+import { checkRestoredMode } from './restored-access.ts';
 import { endSessions, fingerprintOf, longestSessionMs, membersIn } from './restored-state.ts';
 
 export interface ManagedOptions {
@@ -320,7 +320,8 @@ export class ManagedRestore {
       if (!(hasServed || isOver || own.recovery?.isPending)) return {};
       if (view === undefined || (source === undefined && !hasServed))
         return { pending: 'the board with the backup has not started its server' };
-      if (source !== undefined && !hasServed) refuseOpenSource(config, source);
+      const witness = hasServed ? restored.find((it) => it.hasLeader) : source;
+      if (witness !== undefined) checkRestoredMode(config, witness, hasServed);
       const decision = planJoin(own, known, view, restored);
       if (decision.kind !== 'recover')
         throw new CommandError(`Nothing was changed: ${decision.reason}`, ExitCode.notRecovered);

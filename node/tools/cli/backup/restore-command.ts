@@ -135,9 +135,9 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
     const isManaged = manageServices && config.mode !== 'standalone';
     const restore = isManaged ? await ManagedRestore.create(config, options) : undefined;
     const others = (await restore?.survey())?.survivors ?? [];
-    // At zxid 0, the other boards have nothing to copy.
-    const isCopied = restore !== undefined && backup.zxid > 0;
-    const closing = verified.isOpen ? planClosing(config, isCopied, others) : null;
+    const closing = verified.isOpen
+      ? planClosing(config, backup, restore !== undefined, others)
+      : null;
     if (closing !== null) print(closing);
     const load = async (): Promise<DataTree> => {
       const tree = await loadTree(source, config, progress);
@@ -170,7 +170,7 @@ export function runRestore(source: string | undefined, options: RestoreOptions):
       await whileLocked(config, () => delay(holdMs));
     }
     const former = readFormerData(config);
-    const state = planRestoredState(config, backup, former, options.minEpoch);
+    const state = planRestoredState(config, backup, former, closing !== null, options.minEpoch);
     endSessions(tree);
     if (edit !== undefined) {
       writeEdit(edit);

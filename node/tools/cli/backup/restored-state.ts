@@ -26,6 +26,7 @@ export function planRestoredState(
   config: PeerConfig,
   backup: BackupSummary,
   former: FormerData,
+  isClosing: boolean,
   minEpoch = 0,
 ): InitialState {
   const id = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
@@ -37,12 +38,17 @@ export function planRestoredState(
     acceptedEpoch: isObserver ? backup.epoch : promise,
     // Elections compare this epoch. If it were raised, the backup would beat intact data.
     currentEpoch: backup.epoch,
-    ensemble: withRestore(placeholder, fingerprintOf(backup), former.ensembleIds),
+    ensemble: withRestore(placeholder, fingerprintOf(backup, isClosing), former.ensembleIds),
   };
 }
 
-export function fingerprintOf({ ensembleId, zxid, digest }: BackupSummary): string {
+/** Closing changes the tree, so a board that has done it must not serve with one that has not. */
+export function fingerprintOf(
+  { ensembleId, zxid, digest }: BackupSummary,
+  isClosing = false,
+): string {
   const hash = createHash('sha256').update([ensembleId, zxid, digest].join());
+  if (isClosing) hash.update('closed');
   return hash.digest('hex').slice(0, ENSEMBLE_ID_DIGITS);
 }
 
@@ -50,7 +56,7 @@ export function membersIn(tree: DataTree): Configuration | null {
   return parseConfiguration(Buffer.from(tree.get(CONFIG_PATH)?.data ?? []).toString());
 }
 
-/** Records that the ensemble is closed. Its users and allowed addresses stay. */
+/** Records that the ensemble is closed, alike on every board. Its users and addresses stay. */
 export function closeTree(tree: DataTree): void {
   const [path, old] = [ACCESS_PATH, tree.get(ACCESS_PATH)];
   const data = encodeDocument({
@@ -59,7 +65,7 @@ export function closeTree(tree: DataTree): void {
   });
   const parentCversion = -1;
   tree.applyOperation(
-    { session: NO_SESSION, cxid: 0, zxid: tree.lastZxid, timeMs: Date.now() },
+    { session: NO_SESSION, cxid: 0, zxid: tree.lastZxid, timeMs: 0 },
     old
       ? { type: OpCode.setData, path, data, version: old.version + 1 }
       : { type: OpCode.create, path, data, acl: SUPER_ONLY_ACL, ephemeral: false, parentCversion },
