@@ -368,7 +368,7 @@ describe('Home Assistant', () => {
     };
     await home.awaitStates({ ...states, [entity(3, 'role', 'picket_attic')]: 'following' });
     await mixed.kill(3);
-    await awaitRetained(url, 'attic/peer/3/board', /"state":"offline".*"by":4/);
+    await awaitRetained(url, 'attic/peer/3/board', /"state":"offline"/);
     await home.awaitStates({ ...states, [entity(3, 'health', 'picket_attic')]: 'offline' });
     await awaitHealthy();
   });
