@@ -239,8 +239,10 @@ async function whileWriting(action: () => Promise<unknown>): Promise<void> {
   await Promise.all([action().finally(stop), writes]).finally(() => client.close());
 }
 
-async function installCertificate(sid: number, days: number): Promise<void> {
-  const { file } = await authority.board(`board${sid}`, { validity: validDays(-1, days) });
+/** The certificate lives for a year, because a short-lived one is renewed later. */
+async function installCertificate(sid: number, daysLeft: number): Promise<void> {
+  const validity = validDays(daysLeft - 366, daysLeft);
+  const { file } = await authority.board(`board${sid}`, { validity });
   fs.copyFileSync(file, fileOf(sid, 'board.pem'));
 }
 
