@@ -191,7 +191,8 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
     const start = (id: string) =>
       fixture.spawn(t, process.execPath, [
         ...[MAIN, ...`elect /checked --id ${id} ${LONG} --check-interval 0.1`.split(' ')],
-        ...['--check-timeout', '3', '--check', `echo $PICKET_ROLE >role-${id}; . ./check-${id}`],
+        ...['--check-timeout', '3', '--check'],
+        `echo $PICKET_ROLE >new-${id}; mv new-${id} role-${id}; . ./check-${id}`,
         ...['--', 'sh', '-c', `trap 'echo got TERM' TERM; echo running; read -r _; read -r _`],
       ]);
     await fixture.sh('touch check-a; echo "echo no valve; exit 3" >check-b');
