@@ -12,9 +12,8 @@ import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 import { run } from '../helpers/system/processes.ts';
 import { CONTENDERS, LockClients } from './lock-clients.ts';
 import { cpuSeconds } from './process-usage.ts';
-import { medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
-import { formatNumber } from './table.ts';
+import { formatRounds } from './table.ts';
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '5' }, seconds: { type: 'string', default: '2' } },
@@ -79,21 +78,22 @@ function importTime(name: string): Round {
 const cpuLines: string[] = [];
 
 async function compare(name: string, ours: Round, theirs: Round): Promise<void> {
-  const results = [];
+  const results: Record<'ours' | 'theirs', Awaited<ReturnType<Round>>>[] = [];
   for (let round = 0; round <= ROUNDS; round += 1) {
     results.push({ ours: await ours(), theirs: await theirs() });
   }
   // The first round is the warm-up.
   const measured = results.slice(1);
-  const medians = (field: 'figure' | 'cpuMicros'): [number, number] => [
-    medianOf(measured.map((it) => it.ours[field])) ?? 0,
-    medianOf(measured.map((it) => it.theirs[field])) ?? 0,
+  const cell = (pick: (round: (typeof measured)[number]) => number): string =>
+    formatRounds(measured.map(pick), ROUNDS);
+  const cells = [
+    cell((it) => it.ours.figure),
+    cell((it) => it.theirs.figure),
+    cell((it) => it.ours.figure / it.theirs.figure),
   ];
-  const [own, other] = medians('figure');
-  process.stdout.write(
-    `| ${[name, ...[own, other, own / other].map(formatNumber)].join(' | ')} |\n`,
-  );
-  cpuLines.push(`  ${name}: ${medians('cpuMicros').map(formatNumber).join(' and ')}\n`);
+  process.stdout.write(`| ${[name, ...cells].join(' | ')} |\n`);
+  const cpu = [cell((it) => it.ours.cpuMicros), cell((it) => it.theirs.cpuMicros)];
+  cpuLines.push(`  ${name}: ${cpu.join(' and ')}\n`);
 }
 
 const missing = softwareMissing(['curator']);
