@@ -27,11 +27,12 @@ const SETTLE_MS = 500;
 const SIDS = [1, 2, 3, 4, 5, 6, 7, 8];
 /** The reference is the median of these, so that one fast or slow transfer does not decide. */
 const TRANSFERS = 5;
+const RESUMED = /\belection: /;
 /** How often each server logs that it votes, takes part in a transfer, and resumes serving. */
 const INTERRUPTIONS = [
   [/looking for a leader/, 0],
   [/is now the leader: /, 1],
-  [/\belection: /, 1],
+  [RESUMED, 1],
 ] as const;
 
 /** Clients that each set their own znode, one write after another. */
@@ -41,11 +42,14 @@ class Load {
   private readonly wroteAtMs = new Map<string, number>();
   private longestMs = 0;
   private isStopped = false;
+  private failure: unknown;
 
   async add(client: ZooKeeperClient): Promise<void> {
     const path = await client.create(`/writer-${this.writers.length}`, '');
     const writer = this.write(client, path);
-    writer.catch(() => undefined);
+    writer.catch((error) => {
+      this.failure ??= error;
+    });
     this.writers.push(writer);
   }
 
@@ -55,9 +59,10 @@ class Load {
     await step();
     await delay(SETTLE_MS);
     const endMs = performance.now();
-    await until('a write through every server', WAIT_MS, () =>
-      [...this.wroteAtMs.values()].every((atMs) => atMs > endMs),
-    );
+    await until('a write through every server', WAIT_MS, () => {
+      assert.ifError(this.failure);
+      return [...this.wroteAtMs.values()].every((atMs) => atMs > endMs);
+    });
     return Math.ceil(this.longestMs);
   }
 
@@ -96,7 +101,12 @@ async function replaceAll(context: TestContext, protection: readonly string[]): 
       const modes = await Promise.all(sids.map((sid) => of(sid).mode(sid)));
       return sids[modes.indexOf('leader')];
     });
+  const count = (pattern: RegExp): number[] =>
+    SIDS.map((sid) => countLogLines(of(sid), sid, pattern));
+  const logs = (): string => ensembles.map((it) => logsOf(it, 20)).join('\n');
   const load = new Load();
+  const pauseOf = (step: () => Promise<void>): Promise<number> =>
+    load.pauseOf(step).catch((error) => assert.fail(`${error}\n${logs()}`));
   const locks = [];
   for (const sid of SIDS) {
     await until(`server ${sid} to earn its vote`, WAIT_MS, async () =>
@@ -116,18 +126,21 @@ async function replaceAll(context: TestContext, protection: readonly string[]): 
   const transfersMs: number[] = [];
   while (transfersMs.length < TRANSFERS) {
     const leader = await awaitLeaderAmong([1, 2, 3]);
-    const pauseMs = await load.pauseOf(async () => {
+    const elections = count(RESUMED);
+    const pauseMs = await pauseOf(async () => {
       await first.kill(leader, 'SIGUSR2');
-      await awaitLeaderAmong([1, 2, 3].filter((sid) => sid !== leader));
+      // Slow followers turn a transfer into an election. The same server can win that, because
+      // the others also decline to lead after their own transfers.
+      await until('every server to have a leader again', WAIT_MS, () =>
+        count(RESUMED).every((lines, at) => lines > (elections[at] ?? 0)),
+      );
     });
     transfersMs.push(pauseMs);
   }
-  const count = (pattern: RegExp): number[] =>
-    SIDS.map((sid) => countLogLines(of(sid), sid, pattern));
   const before = INTERRUPTIONS.map(([pattern]) => count(pattern));
   const pausesMs: number[] = [];
   for (const voters of [SIDS.slice(0, 5), SIDS.slice(5)]) {
-    const pauseMs = await load.pauseOf(async () => {
+    const pauseMs = await pauseOf(async () => {
       await admin.reconfig({ newMembers: linesOf(voters.map(server)) });
       await awaitLeaderAmong(voters);
       assert.deepEqual(await readVoters(admin), voters);
@@ -146,10 +159,9 @@ async function replaceAll(context: TestContext, protection: readonly string[]): 
   context.diagnostic(
     `from 3 to 5 and to 3 others: ${pausesMs.join(' and ')} ms, ratio ${ratio.toFixed(2)}`,
   );
-  const logs = ensembles.map((it) => logsOf(it, 20)).join('\n');
   for (const [index, [pattern, expected]] of INTERRUPTIONS.entries()) {
     const added = count(pattern).map((lines, at) => lines - (before[index]?.[at] ?? 0));
-    assert.deepEqual(added, Array(SIDS.length).fill(expected), `${pattern}: ${added}\n${logs}`);
+    assert.deepEqual(added, Array(SIDS.length).fill(expected), `${pattern}: ${added}\n${logs()}`);
   }
 }
 
