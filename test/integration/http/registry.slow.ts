@@ -179,6 +179,10 @@ test('renewals, unchanged declarations and lookups write nothing, on any server'
 test('ACLs apply to later entries, renewals and lookups, and rejections write nothing', async () => {
   await registryOf(1).put('/ISoS/Own');
   await setAcl('/ISoS/Own', 'ip:127.0.0.1:r,auth::cdrwa');
+  const otherCaller = registryOf(2).with({ localAddress: '127.0.0.9' });
+  // A server checks a login against its own ACLs, without a `sync`.
+  const hasAcl = async () => (await otherCaller.get('/ISoS/Own')).status === 403;
+  await until('the ACL to reach server 2', TIMEOUT_MS, hasAcl);
   const owner = registryOf(2).with({ auth: 'group7:secret' });
   assert.equal((await owner.put('/ISoS/Own/C/S/i?ttl=120', { endpoint })).status, 201);
   const before = await zxid();
@@ -188,7 +192,6 @@ test('ACLs apply to later entries, renewals and lookups, and rejections write no
   assert.equal((await registryOf(2).call('DELETE', '/ISoS/Own/C/S/i')).status, 403);
   assert.equal((await registryOf(2).with({ auth: 'group7:typo' }).get('/ISoS')).status, 401);
   assert.equal(await zxid(), before);
-  const otherCaller = registryOf(2).with({ localAddress: '127.0.0.9' });
   for (const path of ['/ISoS/Own', '/ISoS/Own/C/S?any', '/ISoS/Own/C/S/i']) {
     assert.equal((await otherCaller.get(path)).status, 403, path);
   }
