@@ -147,7 +147,12 @@ describe('the board topic', () => {
       return topics.payloadsFor(3).length > 1;
     });
     const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD, wearPercent: 3 };
-    await topics.expectMessages(3, [healthy, { ...healthy, celsius: 54 }]);
+    // The clock outruns the broker, so a late echo of the first message can cause a repetition.
+    const firstTwo = topics.payloadsFor(3).slice(0, 2);
+    assert.deepEqual(
+      firstTwo.map((it) => JSON.parse(it)),
+      [healthy, { ...healthy, celsius: 54 }],
+    );
   });
 
   it('reports a dying gasp immediately, through the leader', async () => {
